@@ -1,4 +1,5 @@
-//! Tells the program the commit from which it is built. Without git, the variable `GONGJI_COMMIT` may name it.
+//! Tells the program the commit from which it is built. Without git, the variable `GONGJI_COMMIT` may name
+//! it.
 
 use std::env;
 use std::path::Path;
@@ -13,7 +14,8 @@ fn main() {
 fn commit() -> Option<String> {
     // A source tree without its own `.git` may lie inside an unrelated repository.
     Path::new("../../.git").exists().then_some(())?;
-    // Each commit and each checkout changes one of these. A file that does not exist would count as changed every time.
+    // Each commit and each checkout changes one of these. A file that does not exist would count as changed
+    // every time.
     let branch = git(&["symbolic-ref", "--quiet", "HEAD"]);
     for name in ["HEAD", "logs/HEAD"].into_iter().chain(branch.as_deref()) {
         let path = git(&["rev-parse", "--git-path", name])?;

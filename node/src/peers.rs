@@ -96,7 +96,8 @@ impl Peers {
         Ok(reply.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner())
     }
 
-    /// Sends revocation lists to the node at the address in `member`, and returns those that it has afterwards.
+    /// Sends revocation lists to the node at the address in `member`, and returns those that it has
+    /// afterwards.
     pub async fn exchange_revocation_lists(
         &self,
         node: NodeId,

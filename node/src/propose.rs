@@ -10,9 +10,9 @@
 //!    node does not lead, `Forwarder::forward` sends the transactions to the leader instead.
 //! 4. `answer_waiters` hands each caller the answers to its own transactions.
 //!
-//! Each lane has few entries in flight (`crate::pipeline`). Transactions that arrive meanwhile go into the next entry.
-//! So a lone caller is served at once, and many callers share an entry, its sync and its messages (group
-//! commit). One refused transaction never affects the others.
+//! Each lane has few entries in flight (`crate::pipeline`). Transactions that arrive meanwhile go into the
+//! next entry. So a lone caller is served at once, and many callers share an entry, its sync and its messages
+//! (group commit). One refused transaction never affects the others.
 
 mod admission;
 mod lanes;
@@ -171,7 +171,8 @@ impl Proposer {
         Ok(Some(admission))
     }
 
-    /// Decides transactions like [`submit`](Self::submit), with the result of [`admit_early`](Self::admit_early).
+    /// Decides transactions like [`submit`](Self::submit), with the result of
+    /// [`admit_early`](Self::admit_early).
     pub(crate) async fn submit_admitted(
         &self,
         content: SignedTransactions,
@@ -245,8 +246,8 @@ impl Proposer {
         Ok(answers)
     }
 
-    /// Proposes each part only after the previous one is decided. Otherwise, a change of the leader could lose the
-    /// enrolment in one part, and the credit in the next one would be refused for good.
+    /// Proposes each part only after the previous one is decided. Otherwise, a change of the leader could
+    /// lose the enrolment in one part, and the credit in the next one would be refused for good.
     async fn decide_in_parts(
         &self,
         content: SignedTransactions,

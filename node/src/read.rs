@@ -1,7 +1,8 @@
 //! Linearizable and weaker reads: makes sure that a query sees data that is new enough.
 //!
-//! A node may lag behind the leader. Before a linearizable read, it therefore asks the leader for a *read index*, and
-//! waits until it has applied that entry. `node/src/raft/consensus/read_index.rs` has the leader's part.
+//! A node may lag behind the leader. Before a linearizable read, it therefore asks the leader for a *read
+//! index*, and waits until it has applied that entry. `node/src/raft/consensus/read_index.rs` has the
+//! leader's part.
 
 use crate::pipeline::{Pipeline, Slot};
 use crate::raft::transport::{ConnectionPool, TrafficClass};

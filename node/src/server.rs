@@ -1,7 +1,7 @@
 //! Starts and stops a node.
 //!
-//! A node starts in this order: it listens for other nodes, for clients and for browsers, reads its data directory, and
-//! starts consensus. Until then, `service::starting` answers at its ports.
+//! A node starts in this order: it listens for other nodes, for clients and for browsers, reads its data
+//! directory, and starts consensus. Until then, `service::starting` answers at its ports.
 
 mod port;
 mod recovery;
@@ -76,8 +76,8 @@ pub struct Settings {
     pub state: StateSettings,
     /// The clock that stamps entries when the node leads.
     pub clock: Clock,
-    /// The interval at which a leader checks if something has expired. With [`Duration::MAX`], it proposes no tick at all,
-    /// so that a test can write the whole log by itself.
+    /// The interval at which a leader checks if something has expired. With [`Duration::MAX`], it proposes no
+    /// tick at all, so that a test can write the whole log by itself.
     pub tick_interval: Duration,
     /// The commit from which the program was built, for the node's status.
     pub commit: &'static str,
@@ -121,7 +121,8 @@ impl Node {
         let connect = |pool: ConnectionPool| pool.with_certificate(certificate);
         let (data_dir, starting) = open_data_dir(&settings, ports.addresses, progress, connect).await?;
 
-        // The ports have a task of their own, because replaying the log blocks this one. It ends when `started` is dropped.
+        // The ports have a task of their own, because replaying the log blocks this one. It ends when
+        // `started` is dropped.
         let audit_log = Arc::new(AuditLog::open(&settings.data_dir));
         let (started, has_started) = oneshot::channel::<()>();
         let keyring = starting.pool.certificate().map(|certificate| certificate.keyring());
@@ -338,7 +339,8 @@ impl Node {
     }
 }
 
-/// Refuses settings that need certificates if there are none, and an unprotected node that other machines can reach.
+/// Refuses settings that need certificates if there are none, and an unprotected node that other machines can
+/// reach.
 fn check_security(settings: &Settings, addresses: Addresses) -> Result<(), Fault> {
     let has_certificate = settings.keyring.is_some();
     let is_unprotected = !has_certificate || settings.console.drill.is_some();

@@ -28,8 +28,7 @@ const SOURCE_ADDRESS: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(127, 9, 9, 9))
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Connections to open: more than the files that a node may open by default.
 const CONNECTIONS: usize = 1_100;
-/// A connection that is closed sooner was turned away. One that is closed later had been silent for
-/// too long.
+/// A connection that is closed sooner was turned away. One that is closed later had been silent for too long.
 const REJECTED_WITHIN: Duration = Duration::from_secs(2);
 /// The largest message that the API port accepts.
 pub const MAX_MESSAGE_BYTES: u32 = 4 << 20;
@@ -187,8 +186,7 @@ impl HostileCalls {
     }
 }
 
-/// Makes calls and never reads their responses. Returns the open calls and the number of refused
-/// ones.
+/// Makes calls and never reads their responses. Returns the open calls and the number of refused ones.
 pub async fn unread_calls<T>(
     address: &str,
     count: usize,

@@ -1,7 +1,7 @@
 //! Bad sectors: places in files at which a read fails with `EIO`, until they are written again.
 //!
-//! A bad sector is a marker in the file itself, so it moves with copies, and ends when its bytes are replaced. A simulated
-//! machine looks for it, and a real node gets a library that does so in each `read`.
+//! A bad sector is a marker in the file itself, so it moves with copies, and ends when its bytes are
+//! replaced. A simulated machine looks for it, and a real node gets a library that does so in each `read`.
 
 use crate::program;
 use std::fs::File;
@@ -59,7 +59,8 @@ ssize_t pwrite64(int file, const void *buffer, size_t length, off64_t offset) {
 }
 "#;
 
-/// Added to a [`runner`], this lets a write to a part of a bad block fail, too, because a system must read it first.
+/// Added to a [`runner`], this lets a write to a part of a bad block fail, too, because a system must read it
+/// first.
 pub const WHOLE_BLOCKS: &str = "WHOLE_BLOCKS=1";
 
 /// Makes a file unreadable at an offset.

@@ -1,5 +1,5 @@
-//! Checks that each bill has the aid of its highest revision. It adds up the money in the events, and uses none of the
-//! ledger's rules, which the reference ledger shares with the nodes.
+//! Checks that each bill has the aid of its highest revision. It adds up the money in the events, and uses
+//! none of the ledger's rules, which the reference ledger shares with the nodes.
 
 use client::v1::event::Kind;
 use client::v1::transaction::Call;

@@ -34,7 +34,8 @@ pub fn copy_folder(from: &Path, to: &Path) {
     }
 }
 
-/// Lists every non-empty file below a folder with its length, sorted by path. Those that disappear meanwhile are left out.
+/// Lists every non-empty file below a folder with its length, sorted by path. Those that disappear meanwhile
+/// are left out.
 pub fn files(folder: &Path) -> Vec<(PathBuf, u64)> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {

@@ -3,7 +3,8 @@
 //! With real processes under a workload:
 //! * [`harness`] has the seeds, timeouts and waiting of every test.
 //! * [`testbed`] has clusters, fixtures, histories and their checkers, as in `gongji demo`.
-//! * [`program`] is the binary under test. [`cluster`] also copies and replaces nodes, and [`autopilot`] lets it do so itself.
+//! * [`program`] is the binary under test. [`cluster`] also copies and replaces nodes, and [`autopilot`] lets
+//!   it do so itself.
 //! * [`recorder`] and [`traffic`] make a random workload with the answers that are expected.
 //! * [`replay`] and [`read_values`] compare the nodes with the oracle, a reference ledger in memory.
 //! * [`bills`] checks that each bill has the aid of its highest revision.

@@ -9,7 +9,8 @@ use std::ops::{Range, RangeInclusive};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// The record of an entry begins with its type. Then come the term, the leader, the index, a length and its complement.
+/// The record of an entry begins with its type. Then come the term, the leader, the index, a length and its
+/// complement.
 const ENTRY_TYPE: [u8; 4] = [0, 0, 0, 1];
 const INDEX: Range<usize> = 20..28;
 const LENGTH: Range<usize> = 28..32;
@@ -99,7 +100,8 @@ impl ScatteredDamage {
         ScatteredDamage { allowed, taken: Vec::new() }
     }
 
-    /// Damages the log in a data directory. Returns the file and the offset, or none if no entry is left for it.
+    /// Damages the log in a data directory. Returns the file and the offset, or none if no entry is left for
+    /// it.
     pub fn strike(
         &mut self,
         data: &Path,
@@ -121,8 +123,8 @@ impl ScatteredDamage {
     }
 }
 
-/// Adds a write to the log of which only some sectors have reached the disk: the beginning of a record, and then zeros or
-/// old bytes. Returns the file, and the offset of its last byte.
+/// Adds a write to the log of which only some sectors have reached the disk: the beginning of a record, and
+/// then zeros or old bytes. Returns the file, and the offset of its last byte.
 pub fn tear_last_write(data: &Path, rng: &mut impl RngExt) -> Option<(PathBuf, u64)> {
     let path = log_files(data).pop()?;
     let mut torn = ENTRY_TYPE.to_vec();

@@ -93,8 +93,7 @@ fn as_text(path: &Path) -> &str {
     path.to_str().expect("temporary folders have plain names")
 }
 
-/// Copies the disk as it is at one moment. The file system of a stopped node may still be writing
-/// back.
+/// Copies the disk as it is at one moment. The file system of a stopped node may still be writing back.
 fn copy_disk(image: &Path, to: &Path) -> Result<(), String> {
     for _ in 0..20 {
         tool("cp", &["--sparse=always", as_text(image), as_text(to)])?;

@@ -10,8 +10,7 @@ use std::time::Duration;
 /// The time limit of a command that is not a server.
 const RUN_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The program `gongji`, built with the same profile as the tests. `GONGJI_TEST_BIN` names another
-/// binary.
+/// The program `gongji`, built with the same profile as the tests. `GONGJI_TEST_BIN` names another binary.
 pub fn gongji() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     BUILT.get_or_init(|| match std::env::var_os("GONGJI_TEST_BIN") {
@@ -29,8 +28,8 @@ pub fn gongji_bridge() -> &'static Path {
     })
 }
 
-/// The folder of the programs that belong to this test: `TARGET/PROFILE`. Where below it cargo puts a test, depends on
-/// cargo's version. A test that was copied elsewhere has its own folder.
+/// The folder of the programs that belong to this test: `TARGET/PROFILE`. Where below it cargo puts a test,
+/// depends on cargo's version. A test that was copied elsewhere has its own folder.
 pub fn profile_folder() -> PathBuf {
     let test_binary = std::env::current_exe().expect("a test knows its own path");
     let folder = test_binary.ancestors().find(|folder| folder.join(".cargo-lock").exists());
@@ -47,8 +46,7 @@ fn build(program: &str, package: &str, test: &str) -> PathBuf {
         let profile = folder.file_name().expect("it is named after the profile");
         build.args(["build", "--package", package, "--profile"]).arg(profile);
     } else {
-        // Uses the features of `cargo test --workspace`, because with others all libraries are
-        // built again.
+        // Uses the features of `cargo test --workspace`, because with others all libraries are built again.
         build.args(["test", "--no-run", "--workspace", "--test", test]);
     }
     build.arg("--target-dir").arg(target).current_dir(workspace);

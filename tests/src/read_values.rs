@@ -54,8 +54,7 @@ impl<'a> ReadValueChecker<'a> {
         ReadValueChecker { reads, next: 0, violations: Violations::new() }
     }
 
-    /// Compares all reads before this index with the ledger as it is before the entry at this
-    /// index.
+    /// Compares all reads before this index with the ledger as it is before the entry at this index.
     pub fn before_entry(&mut self, index: u64, state: &State) {
         while let Some(read) = self.reads.get(self.next).filter(|read| read.time.index < index) {
             self.next += 1;

@@ -7,8 +7,8 @@ use testbed::history::{Expect, History, OpId};
 use testbed::setup;
 use workload::{Family, Plan, Request, hold_externally, transaction};
 
-/// Areas in provinces with wide and with narrow kinship. The ledger keeps the accounts of the first one, in which the
-/// first family's donor is insured.
+/// Areas in provinces with wide and with narrow kinship. The ledger keeps the accounts of the first one, in
+/// which the first family's donor is insured.
 pub const AREAS: [&str; 4] = ["320500", "410100", "440100", "130100"];
 /// The number of families of a load.
 pub const FAMILIES: usize = 24;

@@ -8,8 +8,7 @@ use testbed::checker::Violations;
 
 const PAGE_BYTES: usize = 4 << 20;
 
-/// A digest of the records that a ledger holds now. The ledger's own digest also depends on its
-/// history.
+/// A digest of the records that a ledger holds now. The ledger's own digest also depends on its history.
 pub fn content_digest(state: &State) -> Digest {
     state.parts().iter().fold(Digest::default(), |sum, part| {
         let mut bytes = Vec::new();

@@ -168,8 +168,8 @@ impl Worker {
         let (_op, _reply) = self.recorder.submit(request, Expect::Done).await;
     }
 
-    /// Changes the relation of one of this worker's families, so that nothing else uses it meanwhile. If an outcome stays
-    /// unknown, it may be decided later, so the relation is not used again.
+    /// Changes the relation of one of this worker's families, so that nothing else uses it meanwhile. If an
+    /// outcome stays unknown, it may be decided later, so the relation is not used again.
     async fn change_relation(&mut self) {
         let Some(family_index) = self.families.choose(&mut self.traffic.rng).copied() else { return };
         let Some(relation) = self.fixture.relations.lock()[family_index].take() else { return };

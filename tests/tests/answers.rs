@@ -12,8 +12,8 @@ use tests::harness::{run, wait_for};
 use tokio::net::TcpStream;
 use tonic::{Code, Status};
 
-/// Makes a gRPC call by hand, without timers of its own. Returns the status that the server sends. Without a message, only
-/// the headers arrive.
+/// Makes a gRPC call by hand, without timers of its own. Returns the status that the server sends. Without a
+/// message, only the headers arrive.
 async fn raw_call(address: &str, method: &str, message: Option<&impl Message>, deadline: &str) -> Status {
     let stream = TcpStream::connect(address).await.expect("a node");
     let (mut client, connection) = h2::client::handshake(stream).await.expect("HTTP/2");

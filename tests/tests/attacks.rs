@@ -1,5 +1,4 @@
-//! One hostile client attacks the leader in every way that needs no secret. Other clients must not
-//! notice.
+//! One hostile client attacks the leader in every way that needs no secret. Other clients must not notice.
 
 use client::v1::cluster_client::ClusterClient;
 use client::v1::ledger_client::LedgerClient;
@@ -23,8 +22,7 @@ use workload::{hospital, yuan};
 const FILE_LIMIT: u64 = 1_024;
 /// The maximum memory that all attacks may cost a node.
 const MAX_EXTRA_MEMORY_BYTES: u64 = 512 << 20;
-/// The most that an attack may slow down other calls. Without the node's limits they fail, or take
-/// seconds.
+/// The most that an attack may slow down other calls. Without the node's limits they fail, or take seconds.
 const MAX_SLOWDOWN: f64 = 3.0;
 /// The number of measurements. A busy machine is slow for a while, but not in all of them.
 const ROUNDS: usize = 8;

@@ -1,8 +1,8 @@
-//! Nine nodes with five voters lose one voter after another for good, under load. The autopilot replaces each, and
-//! nothing acknowledged is lost.
+//! Nine nodes with five voters lose one voter after another for good, under load. The autopilot replaces
+//! each, and nothing acknowledged is lost.
 //!
-//! The longest pause is printed. It is a failure only with `GONGJI_TEST_MAX_PAUSE_MS`, because a busy machine makes any
-//! pause longer. The simulation checks the same bound in its own time.
+//! The longest pause is printed. It is a failure only with `GONGJI_TEST_MAX_PAUSE_MS`, because a busy machine
+//! makes any pause longer. The simulation checks the same bound in its own time.
 
 use rand::RngExt;
 use rand::seq::IteratorRandom;

@@ -1,5 +1,5 @@
-//! Runs the commands of the pages on backups and restores, and of the procedures in `docs/operation.md`, word for word. They
-//! must lose no acknowledged payment.
+//! Runs the commands of the pages on backups and restores, and of the procedures in `docs/operation.md`, word
+//! for word. They must lose no acknowledged payment.
 
 mod panic;
 mod runbook;
@@ -236,7 +236,8 @@ impl Machines {
     }
 }
 
-/// A line of a page without the package's users and services. After a restore, a machine's node has the id that it had.
+/// A line of a page without the package's users and services. After a restore, a machine's node has the id
+/// that it had.
 fn without_package(machine: &str, heading: &str, line: &str) -> String {
     let line = line.split('#').next().expect("a command").trim();
     let line = line.replace("sudo -u gongji ", "").replace("sudo -u gongji-backup ", "");

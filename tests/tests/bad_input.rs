@@ -134,7 +134,8 @@ fn malformed_transactions_are_rejected_by_field() {
         let status =
             stub.submit(SubmitRequest { transaction: None, seal: None }).await.expect_err("nothing is asked");
         assert_names_field(&status, "transaction", "an empty request");
-        // Bytes that are no transaction fail the whole message. The history would show a decision on the other one.
+        // Bytes that are no transaction fail the whole message. The history would show a decision on the
+        // other one.
         let good = prost::Message::encode_to_vec(&settle(SOMEBODY, HOSPITAL, "3.00"));
         let batch = EncodedBatch { transactions: vec![good.into(), vec![0x0a, 1, 0xff].into()], seal: None };
         let mut raw = tonic::client::Grpc::new(channel(&scenario.cluster.nodes[0].clients).await);

@@ -1,4 +1,5 @@
-//! The default loads take the route that the manual recommends: bills as revisions, paid from externally held accounts.
+//! The default loads take the route that the manual recommends: bills as revisions, paid from externally held
+//! accounts.
 
 use tests::bills::{Case, Cases};
 use tests::cluster::Options;

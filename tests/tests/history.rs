@@ -1,4 +1,5 @@
-//! Every node gets the history that it is set to keep. Until then, clients and `gongji recover` take it from the others.
+//! Every node gets the history that it is set to keep. Until then, clients and `gongji recover` take it from
+//! the others.
 
 use client::{Decision, Outcome};
 use testbed::cluster::CONVERGE_TIMEOUT;

@@ -1,5 +1,5 @@
-//! Many hospitals, each with its own certificate, ask for long answers and read nothing. Then they take all the
-//! connections that they can get. The node must stay within its memory, and serve everybody else.
+//! Many hospitals, each with its own certificate, ask for long answers and read nothing. Then they take all
+//! the connections that they can get. The node must stay within its memory, and serve everybody else.
 //!
 //! `GONGJI_TEST_HOSPITALS` sets their number.
 
@@ -81,7 +81,8 @@ async fn start_node(certificates: &Certificates, hospitals: u64) -> Cluster {
     cluster
 }
 
-/// Pays some fen of the donor for a family at its hospital, in one batch. Returns the index of the last payment.
+/// Pays some fen of the donor for a family at its hospital, in one batch. Returns the index of the last
+/// payment.
 async fn pay(client: &Client, family: &Family, count: usize) -> u64 {
     let code = hospital(family.area);
     let desk = client.acting_as(Caller::institution(&code));
@@ -171,7 +172,8 @@ fn get(path: &str) -> (Request<()>, Bytes) {
     (Request::get(format!("https://node{path}")).body(()).expect("a request"), Bytes::new())
 }
 
-/// Runs `gongji backup` with an operator's certificate. Returns the number of files in the folder of the backups.
+/// Runs `gongji backup` with an operator's certificate. Returns the number of files in the folder of the
+/// backups.
 async fn back_up(command: &'static str, address: &str, operator: &Keyring) -> usize {
     let out = operator.folder().join("backups");
     std::fs::create_dir_all(&out).expect("a folder");

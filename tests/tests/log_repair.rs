@@ -1,4 +1,5 @@
-//! Voters repair their logs from one another, also while all of them are starting, and drop nothing that may be committed.
+//! Voters repair their logs from one another, also while all of them are starting, and drop nothing that may
+//! be committed.
 
 use client::v1::{Fitness, Insurance, NodeStatus, StatusRequest, Warning};
 use client::{Caller, Client};

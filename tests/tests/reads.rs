@@ -165,7 +165,8 @@ fn a_paused_leader_serves_no_stale_reads() {
         let mut scenario = Scenario::start(seed, with_learner()).await;
         for round in 0..3 {
             let paused = scenario.cluster.leader().await;
-            // This read opens the connection. The SDK sends nothing over a new one until the node has answered there.
+            // This read opens the connection. The SDK sends nothing over a new one until the node has
+            // answered there.
             let old = scenario.cluster.client_of(paused).within(CONVERGE_TIMEOUT);
             let before = credited(&scenario, &old).await.expect("an answer").amount;
             scenario.cluster.pause(paused);

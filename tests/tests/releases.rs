@@ -1,7 +1,7 @@
 //! Every program opens the data directories of all releases before it.
 //!
-//! `releases/` has a stopped node of each release, with the digest of its state. Of the version with data format 2, there
-//! is an export of the journal. The ignored test at the end adds the data of a new release.
+//! `releases/` has a stopped node of each release, with the digest of its state. Of the version with data
+//! format 2, there is an export of the journal. The ignored test at the end adds the data of a new release.
 
 use client::Caller;
 use client::v1::RelationState;
@@ -315,8 +315,8 @@ fn the_data_of_every_release_can_be_opened() {
     });
 }
 
-/// 0.4.0 has opened the data of 0.3.0, saved a backup, ended a relation whose 600.00 return late, and archived its log. At
-/// rule level 5, no other version computes its digest for that.
+/// 0.4.0 has opened the data of 0.3.0, saved a backup, ended a relation whose 600.00 return late, and
+/// archived its log. At rule level 5, no other version computes its digest for that.
 #[test]
 fn the_data_and_the_backups_of_0_4_0_at_an_older_level_can_be_opened() {
     run(async |_| {

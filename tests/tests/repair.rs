@@ -219,8 +219,8 @@ fn a_cluster_with_damage_in_every_directory_is_recovered_from_all_of_them() {
     });
 }
 
-/// Makes a bad sector in the middle of a file with this pattern, and returns its path. It takes the largest or the newest
-/// one, which is in use.
+/// Makes a bad sector in the middle of a file with this pattern, and returns its path. It takes the largest
+/// or the newest one, which is in use.
 fn make_bad_sector(cluster: &Cluster, node_index: usize, pattern: &str) -> PathBuf {
     let found = files_with(cluster, node_index, pattern).into_iter();
     let (path, length) = match pattern {

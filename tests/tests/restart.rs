@@ -1,5 +1,4 @@
-//! Nodes end with exit code 0 when they are told to stop, and still have their data after a
-//! restart.
+//! Nodes end with exit code 0 when they are told to stop, and still have their data after a restart.
 
 use client::Caller;
 use client::v1::{Insurance, Member, MoveRequest};
@@ -18,8 +17,7 @@ use tokio::signal::unix::{SignalKind, signal};
 const PERSON: &str = "0a000000-0000-4000-8000-00000000000d";
 
 const CALLS_BETWEEN_STEPS: usize = 150;
-/// A node that fails to close open streams waits five seconds at every stop, and then closes them
-/// by force.
+/// A node that fails to close open streams waits five seconds at every stop, and then closes them by force.
 const MAX_DRAIN_TIME: Duration = Duration::from_secs(4);
 /// The number of stops that may be late. A busy machine is hardly late every time.
 const MAX_SLOW_STOPS: usize = 3;
@@ -61,8 +59,7 @@ fn a_node_drains_on_sigterm_while_others_serve() {
 #[test]
 fn a_state_survives_the_restart_of_all_nodes() {
     run(async |seed| {
-        // Under nohup this process ignores SIGHUP, and so would the nodes. A handler here prevents
-        // that.
+        // Under nohup this process ignores SIGHUP, and so would the nodes. A handler here prevents that.
         let _handled = signal(SignalKind::hangup()).expect("a handler");
         let mut scenario = Scenario::start(seed, Options::default()).await;
         let load = scenario.load(0, &LoadConfig { timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() });

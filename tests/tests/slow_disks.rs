@@ -1,4 +1,5 @@
-//! With the default settings, voters elect a leader and keep it, although a sync takes longer than the election timeout.
+//! With the default settings, voters elect a leader and keep it, although a sync takes longer than the
+//! election timeout.
 
 use client::v1::{Fitness, Warning};
 use std::time::Duration;
@@ -38,7 +39,8 @@ fn voters_with_slow_disks_elect_a_leader() {
     });
 }
 
-/// Sends a transaction to each of these nodes at once, with the SDK's defaults. Returns true if all are decided.
+/// Sends a transaction to each of these nodes at once, with the SDK's defaults. Returns true if all are
+/// decided.
 async fn all_decide(cluster: &Cluster, node_indexes: &[usize]) -> bool {
     let decides = async |node_index: &usize| {
         let client = client::Client::connect_lazy([cluster.address(*node_index)]).expect("an address");
@@ -48,8 +50,8 @@ async fn all_decide(cluster: &Cluster, node_indexes: &[usize]) -> bool {
     futures::future::join_all(node_indexes.iter().map(decides)).await.into_iter().all(|is_done| is_done)
 }
 
-/// Each sync takes longer than a leader's lease. A busy machine may cause an election, so the test waits for a term
-/// without one.
+/// Each sync takes longer than a leader's lease. A busy machine may cause an election, so the test waits for
+/// a term without one.
 #[test]
 #[ignore = "needs strace, and the right to attach it"]
 fn a_cluster_whose_syncs_take_two_seconds_forms_keeps_its_leader_and_names_its_disks() {
@@ -89,7 +91,8 @@ fn a_cluster_whose_syncs_take_two_seconds_forms_keeps_its_leader_and_names_its_d
     });
 }
 
-/// The candidate cannot tell from its own syncs how long it must wait. The other voter lacks an entry, so it cannot win.
+/// The candidate cannot tell from its own syncs how long it must wait. The other voter lacks an entry, so it
+/// cannot win.
 #[test]
 #[ignore = "needs strace, and the right to attach it"]
 fn a_fast_candidate_waits_for_a_slow_voter() {
@@ -116,8 +119,8 @@ fn log_bytes(cluster: &Cluster, node_index: usize) -> u64 {
     node::state::files::dir_size(&cluster.nodes[node_index].data.join("log"))
 }
 
-/// The wait for an election doubles after each failure, and would soon be longer than this test. But a candidate has no
-/// reason to wait for a voter that is down.
+/// The wait for an election doubles after each failure, and would soon be longer than this test. But a
+/// candidate has no reason to wait for a voter that is down.
 #[test]
 #[ignore = "needs strace, and the right to attach it"]
 fn a_voter_that_crashes_in_each_election_does_not_delay_the_next_one() {

@@ -1,4 +1,5 @@
-//! A voter that has lost an acknowledged entry waits for the one that has it, although the nodes disagree about who votes.
+//! A voter that has lost an acknowledged entry waits for the one that has it, although the nodes disagree
+//! about who votes.
 
 use client::Caller;
 use client::v1::{DemoteRequest, StatusRequest};
@@ -13,7 +14,8 @@ use tests::scenario::stream_of;
 
 const LONG_LEASE: &str = "--raft-election=30m";
 
-/// The leader's lease is so long that it still writes a demotion after its followers have died. Later starts have the default.
+/// The leader's lease is so long that it still writes a demotion after its followers have died. Later starts
+/// have the default.
 async fn start(voters: usize) -> Cluster {
     let flags = vec![LONG_LEASE.to_owned()];
     let mut cluster = Cluster::start(Options { voters, flags, ..Options::default() }).await;
@@ -35,7 +37,8 @@ fn restore_copy(cluster: &mut Cluster, node: usize, copy: &std::path::Path) {
     cluster.allow_copies(node);
 }
 
-/// Starts all nodes. The witness, which alone has the entry at `index`, comes only after the victim has asked for it.
+/// Starts all nodes. The witness, which alone has the entry at `index`, comes only after the victim has asked
+/// for it.
 async fn assert_waits(mut cluster: Cluster, victim: usize, witness: usize, index: u64) {
     let others: Vec<usize> =
         (0..cluster.nodes.len()).filter(|node| ![victim, witness].contains(node)).collect();

@@ -23,8 +23,7 @@ use tests::storage::script::Script;
 /// at least three scripts, and one of three installs a snapshot.
 const MANY_IMAGES: u64 = 2_000;
 
-/// Places that crashes must hit. Each is synced or written to in every script, or in every
-/// installation.
+/// Places that crashes must hit. Each is synced or written to in every script, or in every installation.
 const PLACES: [&str; 16] = [
     "VERSION",
     "VOTE",

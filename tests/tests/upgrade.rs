@@ -1,5 +1,5 @@
-//! A running cluster is upgraded node by node, goes back, and finishes the upgrade. `scripts/upgrade.sh` builds the
-//! programs for these tests.
+//! A running cluster is upgraded node by node, goes back, and finishes the upgrade. `scripts/upgrade.sh`
+//! builds the programs for these tests.
 
 use client::RequestId;
 use serde_json::Value;
@@ -29,15 +29,16 @@ fn next_program() -> PathBuf {
     PathBuf::from(std::env::var_os("GONGJI_TEST_NEXT").expect("the newer program"))
 }
 
-/// A load whose clients wait for nodes that restart. All nodes apply each call on this one machine, so a larger cluster
-/// gets fewer calls. That keeps the ledger small, which a node reads whole at its first start after an upgrade.
+/// A load whose clients wait for nodes that restart. All nodes apply each call on this one machine, so a
+/// larger cluster gets fewer calls. That keeps the ledger small, which a node reads whole at its first start
+/// after an upgrade.
 fn load(scenario: &Scenario, part: u64) -> Load {
     let interval = Duration::from_millis(50 * scenario.cluster.nodes.len() as u64);
     scenario.load(part, &LoadConfig { interval, timeout: CONVERGE_TIMEOUT, ..LoadConfig::default() })
 }
 
-/// The flags for Raft's timeouts. A leader that shares two cores with 31 other nodes cannot keep the default lease, so
-/// that elections follow one another. Small clusters keep each version's defaults.
+/// The flags for Raft's timeouts. A leader that shares two cores with 31 other nodes cannot keep the default
+/// lease, so that elections follow one another. Small clusters keep each version's defaults.
 fn timeout_flags(nodes: usize) -> Vec<String> {
     if nodes <= MAX_NODES_WITH_DEFAULT_TIMEOUTS {
         return Vec::new();
@@ -180,7 +181,8 @@ fn assert_shown(scenario: &Scenario, what: &str, facts: &[(Vec<&str>, &str)]) {
     }
 }
 
-/// The next version has a number of the till in payments, and the time at which a wallet was opened in persons.
+/// The next version has a number of the till in payments, and the time at which a wallet was opened in
+/// persons.
 #[test]
 #[ignore = "needs a newer program: run scripts/upgrade.sh"]
 fn new_fields_are_kept_from_the_upgrade_on() {

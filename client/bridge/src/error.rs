@@ -1,7 +1,7 @@
 //! Errors, with the exit code and the next step.
 //!
-//! The same error may end a command, or be logged and retried. It therefore keeps its texts in both languages, and
-//! becomes a [`CliError`] only when it is shown.
+//! The same error may end a command, or be logged and retried. It therefore keeps its texts in both
+//! languages, and becomes a [`CliError`] only when it is shown.
 
 use program::CliError;
 use program::i18n::{Message, in_english};
@@ -98,7 +98,8 @@ pub fn unreadable(what: Message) -> BridgeError {
         .next(message!("upgrade gongji-bridge"))
 }
 
-/// Hides everything that looks like a person's id or an identity number, because databases quote values in their errors.
+/// Hides everything that looks like a person's id or an identity number, because databases quote values in
+/// their errors.
 pub fn mask(text: &impl fmt::Display) -> String {
     replace_secrets(&text.to_string(), |_| "***".into())
 }

@@ -45,7 +45,8 @@ pub fn ineffective_pay_command() -> BridgeError {
     BridgeError::new(Exit::Usage, what)
 }
 
-/// Ends a check that has found no fault. Fails unless it has tried the province's own payment on frozen money.
+/// Ends a check that has found no fault. Fails unless it has tried the province's own payment on frozen
+/// money.
 pub fn conclude(account: Option<&TestAccount>, print: &impl Fn(String)) -> Result<()> {
     if account.is_some_and(|account| account.pay_command.is_some()) {
         return Ok(());

@@ -230,7 +230,8 @@ impl Ledger {
         }
     }
 
-    /// Finds by binary search the index from which the feed has only events at or after a time. It is at most `last + 1`.
+    /// Finds by binary search the index from which the feed has only events at or after a time. It is at most
+    /// `last + 1`.
     pub async fn index_at(&self, time: SystemTime, last: u64) -> Result<u64> {
         let mut low = 1;
         let mut high = last + 1;
@@ -279,7 +280,8 @@ pub async fn check_ledger(
     Ok(status)
 }
 
-/// Asks one node, and returns the line about it. A node that does not answer is no error, because the others may.
+/// Asks one node, and returns the line about it. A node that does not answer is no error, because the others
+/// may.
 async fn check_node(settings: &Settings, node: &str, cluster: &str) -> Result<String> {
     let mut single_node = settings.clone();
     single_node.ledger.nodes = vec![node.to_owned()];

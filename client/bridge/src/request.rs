@@ -1,7 +1,7 @@
 //! The bridge's requests to the ledger.
 //!
-//! No request id is remembered, and sending a request twice does no harm. An application ends once, whatever is sent,
-//! and a debit takes only what is available.
+//! No request id is remembered, and sending a request twice does no harm. An application ends once, whatever
+//! is sent, and a debit takes only what is available.
 
 use crate::call::{DEBIT_PREFIX, funding_reference};
 use crate::ledger::{Ledger, LedgerStatus};
@@ -36,7 +36,8 @@ pub enum LedgerRequest {
 pub enum RequestResult {
     /// The feed will show its effect.
     Answered,
-    /// Nothing could be debited at this index, although a refund may be retained. The feed has no event for that.
+    /// Nothing could be debited at this index, although a refund may be retained. The feed has no event for
+    /// that.
     Empty(i64),
     /// It must be sent again.
     Failed(String),

@@ -23,7 +23,8 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 const TIMEOUT_RANGE: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(3_600);
 const DEFAULT_MAX_LAG: Duration = Duration::from_secs(30);
 const MAX_LAG_RANGE: RangeInclusive<Duration> = Duration::from_secs(10)..=Duration::from_secs(86_400);
-/// The crates whose events are logged. Libraries stay silent, because the drivers would log the parameters of statements.
+/// The crates whose events are logged. Libraries stay silent, because the drivers would log the parameters of
+/// statements.
 const LOGGED_CRATES: [&str; 3] = ["bridge", "gongji_bridge", "program"];
 
 #[derive(Clone, Debug, Deserialize)]
@@ -147,7 +148,8 @@ impl Settings {
         Err(error.next(tr!("docs/bridge.md explains each setting")))
     }
 
-    /// The filter of `log.level`, which [`Settings::read`] has checked, for the bridge's own crates. Errors always pass it.
+    /// The filter of `log.level`, which [`Settings::read`] has checked, for the bridge's own crates. Errors
+    /// always pass it.
     pub fn log_filter(&self) -> Targets {
         let wanted = parse_filter(&self.log.level).unwrap_or_default();
         let default_level = wanted.default_level().unwrap_or(LevelFilter::ERROR);

@@ -1,4 +1,5 @@
-//! Two bridges book one account, each from its own old view of the ledger, while calls are lost, doubled and delayed.
+//! Two bridges book one account, each from its own old view of the ledger, while calls are lost, doubled and
+//! delayed.
 
 use crate::memory_book::{Defect, MemoryBook};
 use bridge::call::Action;
@@ -92,7 +93,8 @@ impl World {
         }
     }
 
-    /// The job of a bridge that has read the feed up to a moment, and still has some of the targets before it.
+    /// The job of a bridge that has read the feed up to a moment, and still has some of the targets before
+    /// it.
     fn job(&self, from: usize, last: usize, reported: Option<Reported>) -> Job {
         let Moment { account, target } = &self.history[last];
         Job {

@@ -37,11 +37,13 @@ impl Story<'_> {
         province.fails("run", 9, "gongji-bridge take-over").await;
         province.fails("take-over", 9, "are not outside").await;
         nation.everybody.set_account_keeping(province.code, true, 600).await;
-        // The book hears of this payment and its refund from the bridge, although they come before the take-over.
+        // The book hears of this payment and its refund from the bridge, although they come before the
+        // take-over.
         let paid = nation.everybody.pay(rich, 7_000).await;
         let refunded = nation.everybody.done(refund(rich, &paid, 2_000)).await;
 
-        // The first attempt is killed after it has listed the accounts, while it waits for an account that somebody has locked.
+        // The first attempt is killed after it has listed the accounts, while it waits for an account that
+        // somebody has locked.
         let mut other = province.database.connect().await;
         other.script("START TRANSACTION").await.expect("a transaction");
         other.script("UPDATE book_accounts SET minimum = 1").await.expect("locks");

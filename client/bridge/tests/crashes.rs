@@ -1,4 +1,5 @@
-//! Two provinces spend from their accounts while relatives spend from quotas, and everything is killed in turn.
+//! Two provinces spend from their accounts while relatives spend from quotas, and everything is killed in
+//! turn.
 //!
 //! `GONGJI_TEST_APPLICATIONS` sets the least number of applications.
 
@@ -38,7 +39,8 @@ struct Shared {
     is_over: AtomicBool,
 }
 
-/// Lets a family use everything that moves a quota's money. Refusals are fine: the books are checked in any case.
+/// Lets a family use everything that moves a quota's money. Refusals are fine: the books are checked in any
+/// case.
 async fn run_family(
     everybody: Everybody,
     mut family: Family,
@@ -59,7 +61,8 @@ async fn run_family(
         );
         if let Ok(applied) = everybody.ask(apply).await {
             shared.applications.fetch_add(1, Relaxed);
-            // On a busy machine, a bridge that lags by the timeout would find every application lapsed, for ever.
+            // On a busy machine, a bridge that lags by the timeout would find every application lapsed, for
+            // ever.
             if applied
                 .events
                 .iter()
@@ -150,9 +153,9 @@ async fn spend_at_home(
     }
 }
 
-/// Checks rule `outside-changeover` while everything runs. All money that the ledger has got for a person must be
-/// frozen in the book, or booked as spent, or known to be debited. The ledger is read first, and the book in one
-/// snapshot.
+/// Checks rule `outside-changeover` while everything runs. All money that the ledger has got for a person
+/// must be frozen in the book, or booked as spent, or known to be debited. The ledger is read first, and the
+/// book in one snapshot.
 async fn check_coverage(
     everybody: Everybody,
     settings: DatabaseSettings,
@@ -170,7 +173,8 @@ async fn check_coverage(
         if shared.is_over.load(Relaxed) {
             return;
         }
-        // The ledger answers slowly, so it is asked about one donor of four. For the others, the feed's fundings count.
+        // The ledger answers slowly, so it is asked about one donor of four. For the others, the feed's
+        // fundings count.
         let mut credited = in_fen(&account(&everybody, &donors[turn % donors.len()]).await.credited);
         for donor in donors.iter().cycle().skip(turn % donors.len()).take(4) {
             let asked = std::mem::take(&mut credited);
@@ -333,7 +337,8 @@ fn no_money_is_spent_twice_or_left_frozen_while_everything_is_killed() {
         let shared = Arc::new(Shared::default());
         let (nation, provinces) = Province::start_both(3).await;
         let everybody = nation.everybody.clone();
-        // A family applies five times a second. More than this would leave the bridges no time to catch up after a fault.
+        // A family applies five times a second. More than this would leave the bridges no time to catch up
+        // after a fault.
         let families = nation
             .families(seed, (wanted / 400).clamp(8, 64) as usize, OPENING_BALANCE_FEN, OPENING_QUOTA_FEN)
             .await;

@@ -1,5 +1,5 @@
-//! Starts PostgreSQL, MariaDB and MySQL 8 in temporary folders, with TLS. Each has a loopback address of its own, so nobody
-//! takes its port while it is down. Started by root, the first two run as `nobody`.
+//! Starts PostgreSQL, MariaDB and MySQL 8 in temporary folders, with TLS. Each has a loopback address of its
+//! own, so nobody takes its port while it is down. Started by root, the first two run as `nobody`.
 
 use crate::WAIT_TIMEOUT;
 use bridge::procedures::database::Connection;
@@ -21,7 +21,8 @@ pub const PASSWORD: &str = "made-up-password";
 /// The number of sessions that PgBouncer opens at most.
 pub const POOL_SIZE: usize = 2;
 const NOBODY: u32 = 65_534;
-/// The flags of a small MySQL 8 that starts quickly. It stays root, because `nobody` may have no way to its programs.
+/// The flags of a small MySQL 8 that starts quickly. It stays root, because `nobody` may have no way to its
+/// programs.
 const MYSQL8_FLAGS: &str = "--no-defaults --user=root --datadir=HERE/data --character-set-server=utf8mb4 --skip-log-bin --performance-schema=OFF \
      --innodb-redo-log-capacity=32M --innodb-doublewrite=OFF --innodb-flush-method=nosync";
 
@@ -261,7 +262,8 @@ impl Database {
         }
     }
 
-    /// Adds users to MariaDB or MySQL, each with these rights on the whole database. The server restarts for it.
+    /// Adds users to MariaDB or MySQL, each with these rights on the whole database. The server restarts for
+    /// it.
     pub async fn add_users(&mut self, users: &[(&str, String)]) {
         let file = self.folder.path().join("grants.sql");
         let mut grants = fs::read_to_string(&file).expect("the grants");
@@ -308,7 +310,8 @@ impl Database {
         Connection::open(&self.settings).await.unwrap_or_else(|error| panic!("{error}\n{}", self.log()))
     }
 
-    /// The address for Debian's JDBC drivers, with user and password, without TLS. MariaDB's driver serves MySQL 8, too.
+    /// The address for Debian's JDBC drivers, with user and password, without TLS. MariaDB's driver serves
+    /// MySQL 8, too.
     pub fn jdbc_url(&self) -> String {
         let DatabaseSettings { host, name, user, .. } = &self.settings;
         let address = format!("//{host}:{}/{name}?user={user}&password={PASSWORD}", self.settings.port());

@@ -13,7 +13,8 @@ use tests::program::{self, page_commands};
 const BEFORE: &str = r#"trap "set +e; kill \${BRIDGE:-} \${BOOK:-} \${GATEWAY:-}; $PWD/scripts/cluster.sh clean" EXIT; trap 'exit 1' TERM
 "#;
 
-/// The daily exports have had their effect. Jiangsu has gone live and Hubei has not, so a gateway warns of Hubei alone.
+/// The daily exports have had their effect. Jiangsu has gone live and Hubei has not, so a gateway warns of
+/// Hubei alone.
 const AFTER: &str = r#"
 gongji query person "$DAUGHTER" --certs jiangsu -o json | grep '"area":"320100"'
 gongji query person "$FATHER" --certs nation -o json | grep INSURANCE_STATUS_STOPPED

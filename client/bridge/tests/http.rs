@@ -1,4 +1,5 @@
-//! A book by HTTP, from the take-over to the way back. `http_chaos` has the same with databases and random faults.
+//! A book by HTTP, from the take-over to the way back. `http_chaos` has the same with databases and random
+//! faults.
 
 use crate::memory_book::MemoryProvince;
 use crate::nation::{Nation, refund};

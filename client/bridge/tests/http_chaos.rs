@@ -1,8 +1,9 @@
-//! Two provinces have the example in Java as their book, one on PostgreSQL and one on MySQL 8. Their own programs and
-//! the families spend all the time, while everything fails in turn. Nobody gives a command to a bridge after `take-over`.
+//! Two provinces have the example in Java as their book, one on PostgreSQL and one on MySQL 8. Their own
+//! programs and the families spend all the time, while everything fails in turn. Nobody gives a command to a
+//! bridge after `take-over`.
 //!
-//! `GONGJI_TEST_ROUNDS` sets the number of rounds. Each round has every fault, and ends with the judge. A run of several
-//! rounds has three nodes, more families, and more combinations of losses.
+//! `GONGJI_TEST_ROUNDS` sets the number of rounds. Each round has every fault, and ends with the judge. A run
+//! of several rounds has three nodes, more families, and more combinations of losses.
 
 mod faults;
 mod judge;

@@ -1,4 +1,5 @@
-//! A client lets the ledger keep the accounts by mistake, and then takes that back. Only a hand-back empties a book.
+//! A client lets the ledger keep the accounts by mistake, and then takes that back. Only a hand-back empties
+//! a book.
 
 use crate::either::Either;
 use crate::nation::{Nation, refund};

@@ -1,8 +1,8 @@
 //! Tests of the bridge, with real nodes and real databases.
 //!
-//! [`databases`] starts PostgreSQL and MariaDB, [`nation`] a cluster with families, [`province`] puts a database
-//! and a bridge together, and [`example`] runs the book in Java. [`either`] has a province with either kind of book.
-//! The other modules are the tests.
+//! [`databases`] starts PostgreSQL and MariaDB, [`nation`] a cluster with families, [`province`] puts a
+//! database and a bridge together, and [`example`] runs the book in Java. [`either`] has a province with
+//! either kind of book. The other modules are the tests.
 
 mod advice;
 mod booking;

@@ -1,4 +1,5 @@
-//! A book in memory that follows `docs/book-openapi.json`, unless it is given a defect, and a bridge in front of it.
+//! A book in memory that follows `docs/book-openapi.json`, unless it is given a defect, and a bridge in front
+//! of it.
 
 use crate::nation::Nation;
 use crate::province::{Running, gongji_bridge};

@@ -12,7 +12,8 @@ use tokio::net::{TcpListener, TcpStream};
 
 pub const EXAMPLE: &str = include_str!("../sql/bridge.example.toml");
 
-/// Shows that `check` fails for each mistake, and passes without them. It shares the databases of another test.
+/// Shows that `check` fails for each mistake, and passes without them. It shares the databases of another
+/// test.
 pub async fn are_found_by_the_check(nation: &Nation, province: &Province) {
     let with = async |old: &str, new: &str, code: i32, words: &str| {
         province.set(old, new);

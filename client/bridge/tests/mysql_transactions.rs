@@ -13,7 +13,8 @@ const PAYMENT: i64 = 10_000;
 /// The usual way in which a procedure answers for any error.
 const HANDLER: &str = "DECLARE EXIT HANDLER FOR SQLEXCEPTION SET answer = 'OTHER';";
 
-/// A province that has taken over the accounts of three donors. Each quota has paid once since, which is not booked yet.
+/// A province that has taken over the accounts of three donors. Each quota has paid once since, which is not
+/// booked yet.
 struct Backlog {
     nation: Nation,
     province: Province,
@@ -84,7 +85,8 @@ fn a_deadlock_that_a_procedure_hides_is_tried_again_and_books_nothing_twice() {
         let mut signal = province.database.connect().await;
         signal.script("DO GET_LOCK('signal', 0)").await.expect("the signal is free");
 
-        // A job of the province holds the second account. It has written more than the bridge, which is rolled back.
+        // A job of the province holds the second account. It has written more than the bridge, which is
+        // rolled back.
         let many_rows = "INSERT INTO book_entries (person, action, amount, reference) \
              SELECT 'nobody', 'note', 0, seq FROM seq_1_to_500";
         let mut job = province.database.connect().await;

@@ -152,7 +152,8 @@ impl Nation {
         file
     }
 
-    /// Starts a node that has a cluster but no ledger, like a learner before its first snapshot. Returns its address.
+    /// Starts a node that has a cluster but no ledger, like a learner before its first snapshot. Returns its
+    /// address.
     pub async fn start_node_without_ledger(&mut self) -> String {
         let id = 32_000_099;
         let authority = Authority::open(&self.path().join("authority")).expect("the authority");
@@ -169,7 +170,8 @@ impl Nation {
         self.cluster.address(index)
     }
 
-    /// Kills all nodes, and forms a new cluster from a backup. Its nodes have the next ids, and the same addresses.
+    /// Kills all nodes, and forms a new cluster from a backup. Its nodes have the next ids, and the same
+    /// addresses.
     pub async fn restore(&mut self, backup: &Path) {
         self.cluster.kill_all();
         let root = self.folder.path();
@@ -290,7 +292,8 @@ impl Everybody {
         read().await
     }
 
-    /// Checks that a bridge has left nothing to debit in an account. All that is available there is a retained refund.
+    /// Checks that a bridge has left nothing to debit in an account. All that is available there is a
+    /// retained refund.
     pub async fn assert_all_retained(&self, province: &str, person: &str) {
         let debit = DebitAccount {
             person: person.into(),

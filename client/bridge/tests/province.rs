@@ -66,7 +66,8 @@ pub fn gongji_bridge() -> PathBuf {
         .map_or_else(|| env!("CARGO_BIN_EXE_gongji-bridge").into(), PathBuf::from)
 }
 
-/// Calls `book_pay` or `book_credit` in a transaction, as the province's own programs do. Returns true if it was done.
+/// Calls `book_pay` or `book_credit` in a transaction, as the province's own programs do. Returns true if it
+/// was done.
 pub async fn book(database: &mut Connection, procedure: &str, person: &str, fen: i64) -> Result<bool> {
     let values = [Parameter::Text(person), Parameter::Number(fen)];
     let answer = match database.dialect() {
@@ -218,8 +219,8 @@ impl Province {
         .await;
     }
 
-    /// Checks that the book has frozen exactly the quotas and the retained refunds, that both views agree with the ledger,
-    /// and that no two calls had the same reference. Returns the sum of the quotas.
+    /// Checks that the book has frozen exactly the quotas and the retained refunds, that both views agree
+    /// with the ledger, and that no two calls had the same reference. Returns the sum of the quotas.
     pub async fn assert_reconciled(&self, nation: &Nation) -> i64 {
         let ledger = accounts(&nation.everybody.client, self.code).await;
         for row in ledger.values().filter(|row| row.available != "0.00") {

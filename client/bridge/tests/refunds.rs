@@ -1,4 +1,5 @@
-//! The ledger retains the money of a refund that can be undone, and both kinds of book keep it frozen for so long.
+//! The ledger retains the money of a refund that can be undone, and both kinds of book keep it frozen for so
+//! long.
 
 use crate::either::Either;
 use crate::nation::{Nation, refund};

@@ -1,7 +1,8 @@
 //! The bridge goes on with the tables and the store of every release before it.
 //!
-//! `tests/releases/bridge/` has two archives for each release, each with a stopped node. One has the dumps of two provinces'
-//! databases, and the other a store with its book. The ignored tests at the end add those of a new release.
+//! `tests/releases/bridge/` has two archives for each release, each with a stopped node. One has the dumps of
+//! two provinces' databases, and the other a store with its book. The ignored tests at the end add those of a
+//! new release.
 
 use crate::databases::Database;
 use crate::http::taken_over;

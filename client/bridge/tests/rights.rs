@@ -1,4 +1,5 @@
-//! The rights that the manual lists for MariaDB and MySQL are enough. The other tests use a user who has all rights.
+//! The rights that the manual lists for MariaDB and MySQL are enough. The other tests use a user who has all
+//! rights.
 
 use crate::databases::Database;
 use crate::nation::Nation;

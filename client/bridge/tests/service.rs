@@ -1,5 +1,5 @@
-//! The conventions that the bridge shares with the node and the gateway: units, log levels, health checks and Chinese.
-//! These tests need neither a database nor a node.
+//! The conventions that the bridge shares with the node and the gateway: units, log levels, health checks and
+//! Chinese. These tests need neither a database nor a node.
 
 use crate::mistakes::EXAMPLE;
 use crate::province::{Running, gongji_bridge};

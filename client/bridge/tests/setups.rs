@@ -1,4 +1,5 @@
-//! Databases as provinces set them up: behind a pooler, in other encodings, with their own certificates, or too old.
+//! Databases as provinces set them up: behind a pooler, in other encodings, with their own certificates, or
+//! too old.
 
 use crate::databases::{Database, PASSWORD, POOL_SIZE};
 use crate::nation::Nation;
@@ -71,7 +72,8 @@ enum Ending {
 
 const ENDINGS: &[Ending] = &[Ending::Timeout, Ending::Dropped, Ending::Broken];
 
-/// Lets a transaction hold one row and wait for another, and gives it up. `unlimit` takes the server's own limits away.
+/// Lets a transaction hold one row and wait for another, and gives it up. `unlimit` takes the server's own
+/// limits away.
 async fn assert_locks_are_released(
     direct: &Database,
     server: &DatabaseSettings,
@@ -256,7 +258,8 @@ fn behind_a_pooler_the_bridge_works_and_leaves_nothing_in_its_sessions() {
         province.set(&direct, &format!("port = {}", pooler.settings.port()));
         assert_bridge_works(seed, &nation, &province).await;
 
-        // Other programs hold all sessions of the pool at once. The pooler itself sets these few for each client.
+        // Other programs hold all sessions of the pool at once. The pooler itself sets these few for each
+        // client.
         let leftovers = "BEGIN; SELECT name FROM pg_settings WHERE source = 'session' \
              AND name NOT IN ('application_name', 'client_encoding', 'TimeZone', 'DateStyle') \
              UNION ALL SELECT name FROM pg_prepared_statements";

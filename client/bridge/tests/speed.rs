@@ -15,8 +15,8 @@ use workload::Family;
 /// The applications of a second.
 pub const RATE: u32 = 200;
 
-/// Makes applications at fixed times, whatever has become of the earlier ones. Returns, in order, the times from each
-/// one's turn until the app's feed shows its quota.
+/// Makes applications at fixed times, whatever has become of the earlier ones. Returns, in order, the times
+/// from each one's turn until the app's feed shows its quota.
 pub async fn apply(everybody: &Everybody, families: &[&Family], applications: u32) -> Vec<Duration> {
     let mut feed = everybody.client.feed(None);
     feed.next().await.expect("a feed");

@@ -1,8 +1,8 @@
-//! Two provinces upgrade their nodes, gateways and bridges as `docs/upgrade.md` says, while their hospitals work.
-//! `scripts/upgrade.sh` builds the programs for this test.
+//! Two provinces upgrade their nodes, gateways and bridges as `docs/upgrade.md` says, while their hospitals
+//! work. `scripts/upgrade.sh` builds the programs for this test.
 //!
-//! [`site`] runs the programs of a province, [`platform`] stands behind its gateways, and [`till`] is its hospital.
-//! [`family`] makes the load, and [`judge`] compares the books at the end.
+//! [`site`] runs the programs of a province, [`platform`] stands behind its gateways, and [`till`] is its
+//! hospital. [`family`] makes the load, and [`judge`] compares the books at the end.
 
 mod family;
 mod judge;
@@ -76,7 +76,8 @@ impl Country {
         eprintln!("the rules of level {level} are in force");
     }
 
-    /// Waits until each family with one of these habits has taken each step of its round. No program may end meanwhile.
+    /// Waits until each family with one of these habits has taken each step of its round. No program may end
+    /// meanwhile.
     async fn await_rounds(&mut self, what: &str, habits: &[Habit]) {
         eprintln!("{:5.1} s: {what}", self.started.elapsed().as_secs_f64());
         let before = self.load.progress(habits);
@@ -163,7 +164,8 @@ async fn upgrade(seed: u64) {
     country.install_gateway(EARLY, 0, &newer).await;
     country.finalize().await;
 
-    // Until here, the late province has worked under the new rules with its older gateways and its older bridge.
+    // Until here, the late province has worked under the new rules with its older gateways and its older
+    // bridge.
     country.upgrade_bridge(LATE).await;
     for (site, gateway) in [(EARLY, 1), (LATE, 0), (LATE, 1)] {
         country.install_gateway(site, gateway, &newer).await;

@@ -18,10 +18,12 @@ const FOR_PROVINCES_AND_AREAS: &str = "abandon_transfer accept_transfer apply_tr
     move_within_province payout receive_transfer reduce_quota return_payout send_transfer set_coverage set_direct_limits \
     set_insurance_status set_priority set_retired terminate_insurance";
 const FOR_ALL_OFFICES: &str = "enrol_person reverse";
-/// No office is offered these, and nodes refuse them from rule level 8 on. Items of earlier versions may have them.
+/// No office is offered these, and nodes refuse them from rule level 8 on. Items of earlier versions may have
+/// them.
 const WITHDRAWN: [&str; 2] = ["fund_application", "fund_quota"];
 
-/// The English names of the fields whose names in the API do not explain them. The page adds the unit of a duration.
+/// The English names of the fields whose names in the API do not explain them. The page adds the unit of a
+/// duration.
 const ENGLISH: [(&str, &str); 33] = [
     ("request_window_ms", "time for which a request is remembered"),
     ("request_ahead_ms", "time by which a request may be early"),

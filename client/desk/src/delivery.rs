@@ -84,7 +84,8 @@ impl Delivery {
         }
     }
 
-    /// True if somebody else has changed the setting that the item replaces since its review. An attempt would undo that.
+    /// True if somebody else has changed the setting that the item replaces since its review. An attempt
+    /// would undo that.
     async fn has_setting_changed(&mut self) -> crate::error::Result<bool> {
         let is_reviewed = std::mem::take(&mut self.is_reviewed);
         let seen = self.item.basis.first().and_then(Value::as_array).filter(|_| !is_reviewed);

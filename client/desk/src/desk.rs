@@ -89,7 +89,8 @@ impl Desk {
         Store::create(&settings.data_dir)
     }
 
-    /// Checks the files that the settings name, and the certificates for the ledger, if it needs any. Returns warnings.
+    /// Checks the files that the settings name, and the certificates for the ledger, if it needs any. Returns
+    /// warnings.
     ///
     /// # Errors
     /// A file cannot be used, or the certificate for the ledger is not this desk's.
@@ -123,8 +124,8 @@ impl Desk {
         Ok(warnings)
     }
 
-    /// Keeps a desk with a wrong key from starting. Each use of the key checks it again, so a ledger that does not answer,
-    /// or has no key yet, is no reason to stay down.
+    /// Keeps a desk with a wrong key from starting. Each use of the key checks it again, so a ledger that
+    /// does not answer, or has no key yet, is no reason to stay down.
     ///
     /// # Errors
     /// The ledger has only other keys.

@@ -194,7 +194,8 @@ impl Checked {
 /// Adds the basis, the dry runs and the particulars to a new item.
 pub async fn complete(client: &Client, maker: &Clerk, item: &mut Item) -> Result<()> {
     item.basis = read_basis(client, item).await?;
-    // A city's clerk prepares this in the province's name, so the ledger cannot check that the person is the city's.
+    // A city's clerk prepares this in the province's name, so the ledger cannot check that the person is the
+    // city's.
     if item.caller != item.office && item.basis.iter().any(|person| person["area"] != item.office.to_string())
     {
         return Err(wrong_office());
@@ -255,7 +256,8 @@ pub async fn changed_steps(client: &Client, item: &Item) -> Result<Vec<usize>> {
     Ok(all.filter(has_changed).collect())
 }
 
-/// Reads the basis with the maker's rights, also for an approver, who may see more and so would find differences.
+/// Reads the basis with the maker's rights, also for an approver, who may see more and so would find
+/// differences.
 async fn read_basis(client: &Client, item: &Item) -> Result<Vec<Value>> {
     let mut records: Vec<Record> = Vec::new();
     for step in &item.steps {

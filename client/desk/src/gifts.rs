@@ -37,7 +37,8 @@ fn gift_of(item: &Item) -> Option<Gift> {
     if is_direct { Some(Gift::Account) } else { (kinship == Kinship::Spouse).then_some(Gift::Marriage) }
 }
 
-/// Finds a large gift, direct aid, or a second spouse. Before a release, the caller holds the locks of the item's persons.
+/// Finds a large gift, direct aid, or a second spouse. Before a release, the caller holds the locks of the
+/// item's persons.
 pub async fn concern(
     client: &Client,
     store: &Arc<Store>,

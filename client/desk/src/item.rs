@@ -274,7 +274,8 @@ impl Item {
         self.month.is_some() || self.steps[0].call().0 == "recover"
     }
 
-    /// The id of the application for quota that it has made. A result that was found by a search has no events.
+    /// The id of the application for quota that it has made. A result that was found by a search has no
+    /// events.
     pub fn application_id(&self) -> Option<String> {
         let step = &self.steps[0];
         let events = |outcome: &Option<Value>| outcome.as_ref()?["events"].as_array().cloned();

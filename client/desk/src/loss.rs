@@ -67,7 +67,8 @@ impl Loss {
             && item.steps.iter().filter_map(|step| step.result.as_ref()).any(|result| self.has_result(result))
     }
 
-    /// Takes the lost results out of an item. Unless it is divisible, the steps after a lost one are sent again, too.
+    /// Takes the lost results out of an item. Unless it is divisible, the steps after a lost one are sent
+    /// again, too.
     pub fn mark(&self, item: &mut Item) {
         let is_divisible = item.is_divisible();
         // The answer to an application is lost, or it has lapsed.

@@ -19,7 +19,8 @@ enum Record {
     Recovery(String),
 }
 
-/// Reads the records that the steps of an item name, by their ids. Those that the client may not see are left out.
+/// Reads the records that the steps of an item name, by their ids. Those that the client may not see are left
+/// out.
 pub async fn read(client: &Client, item: &Item) -> Result<BTreeMap<String, Value>> {
     let mut records = BTreeSet::new();
     for step in &item.steps {

@@ -21,14 +21,16 @@ use tokio::time::timeout;
 
 /// The timeout of a handshake. Meanwhile a person may have to choose a certificate, and type its PIN.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
-/// The longest wait for the head of a request. It is longer than the minute for which nginx keeps an idle connection.
+/// The longest wait for the head of a request. It is longer than the minute for which nginx keeps an idle
+/// connection.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(75);
 /// The timeout once half of all connections are in use. Each browser keeps six idle ones, which would lock
 /// other clerks out.
 const BUSY_HEAD_TIMEOUT: Duration = Duration::from_secs(5);
 /// The limit of the head of a request. A sign-on proxy may pass large cookies on.
 const MAX_HEAD_BYTES: usize = 64 << 10;
-/// The time that requests have to end when the desk stops. The next process goes on with items that are being sent.
+/// The time that requests have to end when the desk stops. The next process goes on with items that are being
+/// sent.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Desk {

@@ -78,7 +78,8 @@ pub struct ProxySettings {
     pub user_header: HeaderName,
 }
 
-/// The file as it is written. Values that are checked later keep their place, so that an error can name the line.
+/// The file as it is written. Values that are checked later keep their place, so that an error can name the
+/// line.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Written {

@@ -134,7 +134,8 @@ impl SignInFailure {
         }
     }
 
-    /// What the operator needs to know. A common name may have a person's name or number, so only logins are named.
+    /// What the operator needs to know. A common name may have a person's name or number, so only logins are
+    /// named.
     pub fn detail(&self) -> Option<&str> {
         match self {
             SignInFailure::Certificate(cause) => Some(cause),

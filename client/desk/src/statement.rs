@@ -88,8 +88,8 @@ impl Kind {
 }
 
 impl Job {
-    /// Blocks until the file is written, and returns its name. The whole statement is checked also for the payment order,
-    /// which moves money.
+    /// Blocks until the file is written, and returns its name. The whole statement is checked also for the
+    /// payment order, which moves money.
     pub fn write(&self, dir: &Path) -> Result<String> {
         let building = read::build(&self.client, self.month, self.owner, OpenMonthPolicy::Refuse, dir);
         let (data, report) =

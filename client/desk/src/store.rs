@@ -30,7 +30,8 @@ pub struct Store {
     folder: PathBuf,
     office: Office,
     name: String,
-    /// None after an error. The database refuses all work after one, such as a full disk, until it is opened again.
+    /// None after an error. The database refuses all work after one, such as a full disk, until it is opened
+    /// again.
     file: Mutex<Option<ItemFile>>,
     open: watch::Sender<OpenItems>,
     is_up: AtomicBool,

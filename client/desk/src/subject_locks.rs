@@ -1,7 +1,7 @@
 //! Lets only one request at a time check and release items with the same subject.
 //!
-//! Otherwise, a request could read the basis of its item, another item could change these records and finish, and the first
-//! one would still be released.
+//! Otherwise, a request could read the basis of its item, another item could change these records and finish,
+//! and the first one would still be released.
 
 use parking_lot::Mutex;
 use std::collections::BTreeSet;

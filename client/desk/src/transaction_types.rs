@@ -132,7 +132,8 @@ impl Rule {
         })
     }
 
-    /// The office in whose name the transaction of a maker is sent. None if the maker's office cannot do this.
+    /// The office in whose name the transaction of a maker is sent. None if the maker's office cannot do
+    /// this.
     pub fn caller(&self, maker: Office) -> Option<Office> {
         match (self.caller, maker) {
             (Caller::Maker, _)

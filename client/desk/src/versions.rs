@@ -1,4 +1,5 @@
-//! The versions of the ledger's settings. A transaction replaces a setting as a whole, so its sender must see what it replaces.
+//! The versions of the ledger's settings. A transaction replaces a setting as a whole, so its sender must see
+//! what it replaces.
 //!
 //! A version has the fields of the transaction that would set it, as JSON.
 

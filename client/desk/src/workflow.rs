@@ -383,7 +383,8 @@ struct Claim {
 }
 
 impl Claim {
-    /// Sends the item, and stores its outcome. If that fails, the upkeep sends it again, and gets the same answers.
+    /// Sends the item, and stores its outcome. If that fails, the upkeep sends it again, and gets the same
+    /// answers.
     async fn deliver(self, delivery: Delivery) {
         let finished = delivery.run().await;
         let stored = self.workflow.store.update(self.item, Item::is_being_sent, |item| *item = finished);

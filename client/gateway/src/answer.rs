@@ -152,7 +152,8 @@ impl Answer {
         }
     }
 
-    /// True if the platform has done nothing, and wants the request at another address. 302 and 303 may point to a result.
+    /// True if the platform has done nothing, and wants the request at another address. 302 and 303 may point
+    /// to a result.
     pub fn is_moved(&self) -> bool {
         matches!(self.status.as_u16(), 301 | 307 | 308)
     }
@@ -174,8 +175,8 @@ impl Answer {
         self.message.as_ref().and_then(|message| message.text("infcode")).as_deref() == Some("0")
     }
 
-    /// True if the platform has refused the transaction. After an answer that is neither done nor refused, the
-    /// outcome is unknown.
+    /// True if the platform has refused the transaction. After an answer that is neither done nor refused,
+    /// the outcome is unknown.
     pub fn is_refused(&self) -> bool {
         self.message.as_ref().and_then(|message| message.text("infcode")).is_some() && !self.is_done()
     }

@@ -1,4 +1,5 @@
-//! Files with rows of payments: a ZIP archive with one text. The text is read line by line, and never held as a whole.
+//! Files with rows of payments: a ZIP archive with one text. The text is read line by line, and never held as
+//! a whole.
 
 use crate::error::GatewayError;
 use bytes::Bytes;
@@ -41,7 +42,8 @@ struct Entry {
 }
 
 impl Archive {
-    /// Finds the text in any folder of the archive. Windows and macOS pack whole folders, and macOS adds files of its own.
+    /// Finds the text in any folder of the archive. Windows and macOS pack whole folders, and macOS adds
+    /// files of its own.
     pub fn open(archive: Bytes) -> Result<Archive, GatewayError> {
         let mut zip =
             ZipArchive::new(Cursor::new(archive)).map_err(|_| invalid("应为含一个 TXT 文件的 ZIP"))?;
@@ -145,7 +147,8 @@ impl Packer {
     }
 }
 
-/// Unpacks or packs on a thread of its own, because that may take seconds, and settlements must not wait for it.
+/// Unpacks or packs on a thread of its own, because that may take seconds, and settlements must not wait for
+/// it.
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, GatewayError> + Send + 'static,
 ) -> Result<T, GatewayError> {

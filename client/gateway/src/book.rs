@@ -35,8 +35,8 @@ pub fn is_set(flag: &str) -> bool {
     flag.trim().trim_start_matches('0') == "1"
 }
 
-/// The class (`clr_type`) in which the ledger counts a kind of treatment: outpatients, inpatients, pharmacies, and
-/// all others.
+/// The class (`clr_type`) in which the ledger counts a kind of treatment: outpatients, inpatients,
+/// pharmacies, and all others.
 pub fn clr_type(med_type: &str) -> &'static str {
     match med_type.as_bytes() {
         [b'1', ..] => "11",
@@ -62,7 +62,8 @@ pub async fn rows_by_payment(
     let mut payments: BTreeMap<String, Vec<ReconcileRow>> = BTreeMap::new();
     for day in days {
         for row in ledger.day(day).await? {
-            // Payments without a reference did not come through a gateway, and neither did recoveries by an agency.
+            // Payments without a reference did not come through a gateway, and neither did recoveries by an
+            // agency.
             if row.reference.is_empty() || row.file.is_some() {
                 continue;
             }
@@ -107,8 +108,8 @@ impl Cancellations {
     }
 }
 
-/// True if the settlement of a payment is known to be cancelled, on whatever day. A sandbox and the rules below level 5 only
-/// refund the payment. An agency's recovery cancels no settlement.
+/// True if the settlement of a payment is known to be cancelled, on whatever day. A sandbox and the rules
+/// below level 5 only refund the payment. An agency's recovery cancels no settlement.
 pub fn is_settlement_cancelled(payment: &Payment) -> bool {
     let is_unanswered = payment.cancellations.iter().any(|cancellation| cancellation.unanswered > 0);
     has_confirmed_cancellation(payment) || is_returned_by_institution(payment) && !is_unanswered

@@ -1,5 +1,5 @@
-//! Decodes the body of a request or an answer that is compressed, or is a text in UTF-16 or UTF-32. A platform or a hospital
-//! may read such a body, so the gateway must know what it says.
+//! Decodes the body of a request or an answer that is compressed, or is a text in UTF-16 or UTF-32. A
+//! platform or a hospital may read such a body, so the gateway must know what it says.
 
 use crate::archive::blocking;
 use crate::budget::{LARGE_MESSAGE_BYTES, MESSAGE_COPIES, MemoryBudget};

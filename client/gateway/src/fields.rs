@@ -13,7 +13,8 @@ use std::fmt;
 /// The largest number of digits before the point. With two decimals, such an amount fits into `i64`.
 const MAX_WHOLE_DIGITS: usize = 14;
 
-/// The limit of the fields of an object, because each takes more memory than its text. Messages have about a hundred.
+/// The limit of the fields of an object, because each takes more memory than its text. Messages have about a
+/// hundred.
 pub const MAX_FIELDS: usize = 4_096;
 
 /// A JSON object.
@@ -33,7 +34,8 @@ impl Fields {
         serde_json::from_str(text).ok()
     }
 
-    /// The position of a field. If it occurs twice, the last one counts. Programs in Go and C# write names with capitals.
+    /// The position of a field. If it occurs twice, the last one counts. Programs in Go and C# write names
+    /// with capitals.
     fn position(&self, name: &str) -> Option<usize> {
         let exact = self.0.iter().rposition(|field| field.name == name);
         exact.or_else(|| self.0.iter().rposition(|field| field.name.eq_ignore_ascii_case(name)))
@@ -85,7 +87,8 @@ impl Fields {
         }
     }
 
-    /// The amount in a field, in fen: `9`, `"69.6"`, `1200.00`, `-1200.00`, `1E+2`, `".50"`. Zero if it is absent.
+    /// The amount in a field, in fen: `9`, `"69.6"`, `1200.00`, `-1200.00`, `1E+2`, `".50"`. Zero if it is
+    /// absent.
     pub fn fen(&self, name: &str) -> Result<i64, GatewayError> {
         let Some(raw) = self.raw(name) else { return Ok(0) };
         let fen = match self.text(name) {
@@ -191,7 +194,8 @@ fn parse_decimal(text: &str) -> Option<i64> {
     format!("{whole}{decimals:0<2}").parse().ok()
 }
 
-/// Reads a floating-point number as programs print it: `1E+2`, `34.800000000000004`. Its rounding error is removed.
+/// Reads a floating-point number as programs print it: `1E+2`, `34.800000000000004`. Its rounding error is
+/// removed.
 fn parse_float(text: &str) -> Option<i64> {
     const MAX_ROUNDING_ERROR: f64 = 1e-4;
     const MAX_FEN: f64 = 1e15;

@@ -1,5 +1,5 @@
-//! Handles a hospital's request: authenticates it, passes it to the front or the sandbox, and writes the answer. It also
-//! holds the settings in force, and reloads them.
+//! Handles a hospital's request: authenticates it, passes it to the front or the sandbox, and writes the
+//! answer. It also holds the settings in force, and reloads them.
 
 use crate::budget::MemoryBudget;
 use crate::clock;
@@ -120,7 +120,8 @@ impl Gateway {
         })
     }
 
-    /// Takes the institutions, secrets, certificates and held bills of the settings that `read` returns: all or none. Logs the result.
+    /// Takes the institutions, secrets, certificates and held bills of the settings that `read` returns: all
+    /// or none. Logs the result.
     pub fn reload(&self, read: impl FnOnce() -> Result<Settings, CliError>) {
         let result = program::i18n::in_english(|| {
             let new = read()?;
@@ -188,7 +189,8 @@ impl Gateway {
         self.ledger_probe.is_up(check).await
     }
 
-    /// Asks the ledger now about the key for persons, and about its rules. A gateway that serves does so at intervals.
+    /// Asks the ledger now about the key for persons, and about its rules. A gateway that serves does so at
+    /// intervals.
     pub async fn refresh_checks(&self) {
         if let Some(front) = self.front() {
             front.refresh_checks().await;

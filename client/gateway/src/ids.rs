@@ -64,7 +64,8 @@ pub fn timestamps(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
     let slot =
         UNIX_EPOCH + Duration::from_secs(clock::seconds(now) / TIME_SLOT.as_secs() * TIME_SLOT.as_secs());
     let slots = [slot, slot - TIME_SLOT, slot + TIME_SLOT];
-    // Near the edge of the accepted range, another gateway may decide otherwise, so both kinds of times are possible.
+    // Near the edge of the accepted range, another gateway may decide otherwise, so both kinds of times are
+    // possible.
     match (is_accepted(TIME_SLOT), is_accepted(Duration::ZERO)) {
         (true, _) => own.into_iter().collect(),
         (false, true) => own.into_iter().chain(slots).collect(),
@@ -72,8 +73,8 @@ pub fn timestamps(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
     }
 }
 
-/// The hash of a message. `infno` is the number of its transaction without a letter. `patient` is its `psn_no`, or
-/// empty.
+/// The hash of a message. `infno` is the number of its transaction without a letter. `patient` is its
+/// `psn_no`, or empty.
 pub fn hash(institution: &str, infno: &str, msgid: &str, patient: &str) -> MessageHash {
     let mut text = ["gongji/his/1", institution, infno, msgid].join("\0");
     if !patient.is_empty() {
@@ -124,7 +125,8 @@ pub fn settlement(area: &str, position: &str) -> Option<String> {
     Some(format!("{area}G{index:013}{place:04}"))
 }
 
-/// The position of a settlement in the log, such as "1311-0": the index of its entry, and its place in that entry.
+/// The position of a settlement in the log, such as "1311-0": the index of its entry, and its place in that
+/// entry.
 pub fn position(setl_id: &str) -> Option<String> {
     let (_, digits) =
         setl_id.split_once('G').filter(|(area, digits)| area.len() == 6 && digits.len() == 17)?;

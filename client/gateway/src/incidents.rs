@@ -1,4 +1,5 @@
-//! Incidents: messages whose aid may be lost or wrong, or that were refused. Each one is logged and counted for the operator.
+//! Incidents: messages whose aid may be lost or wrong, or that were refused. Each one is logged and counted
+//! for the operator.
 
 use crate::error::GatewayError;
 use crate::message::{Request, mentions};

@@ -76,8 +76,8 @@ pub struct BillRecord {
     pub may_be_lost: bool,
 }
 
-/// A client of the ledger that acts as one institution, for one message. The payments under the institution's former codes
-/// count as its own.
+/// A client of the ledger that acts as one institution, for one message. The payments under the institution's
+/// former codes count as its own.
 #[derive(Clone, Debug)]
 pub struct LedgerClient {
     client: Client,
@@ -190,8 +190,8 @@ impl LedgerClient {
         ids::request(&self.hash(infno, msgid), clock::now())
     }
 
-    /// The request id with which a message has paid before, or else the one that it gets now. They can differ if the id has
-    /// the gateway's time, and not the message's own.
+    /// The request id with which a message has paid before, or else the one that it gets now. They can differ
+    /// if the id has the gateway's time, and not the message's own.
     pub async fn first_request_id(&self, infno: &str, msgid: &str) -> Result<RequestId, GatewayError> {
         let request_ids = self.request_ids(infno, msgid);
         if request_ids.len() == 1 {
@@ -233,8 +233,8 @@ impl LedgerClient {
         Ok(Paid { payment: settled.payment.clone(), parts: settled.into() })
     }
 
-    /// Returns the payment that an earlier message has made for the same settlement. `refusal` is the ledger's
-    /// answer to this message, and is the error if there is no such payment.
+    /// Returns the payment that an earlier message has made for the same settlement. `refusal` is the
+    /// ledger's answer to this message, and is the error if there is no such payment.
     pub async fn earlier_payment(
         &self,
         share: &Share,
@@ -378,8 +378,8 @@ impl LedgerClient {
         Ok(self.reader().reverse(RequestId::fresh()).forecast().await.map(drop)?)
     }
 
-    /// Fails unless the gateway's certificate acts for the institution. The ledger hides the payments of others, so only
-    /// then does "not found" mean that there was no aid.
+    /// Fails unless the gateway's certificate acts for the institution. The ledger hides the payments of
+    /// others, so only then does "not found" mean that there was no aid.
     pub async fn check_access(&self) -> Result<(), GatewayError> {
         match self.probe_permission().await {
             Err(error) if error.is_unreachable() => Err(error),
@@ -431,13 +431,15 @@ impl LedgerClient {
         if is_unsupported(&result) { Ok(()) } else { into_success(result).map(drop) }
     }
 
-    /// Records that a till has aid on a bill that the ledger lacks. Returns false if the rules in force are older than level 9.
+    /// Records that a till has aid on a bill that the ledger lacks. Returns false if the rules in force are
+    /// older than level 9.
     pub async fn report_lost_bill(&self, bill: String) -> Result<bool, GatewayError> {
         let result = self.client.call(ReportLostBill { bill }).send().await;
         if is_unsupported(&result) { Ok(false) } else { into_success(result).map(|_| true) }
     }
 
-    /// Records whether the till's sums of some lost days agree with the platform's, unless the rules in force are older than level 10.
+    /// Records whether the till's sums of some lost days agree with the platform's, unless the rules in force
+    /// are older than level 10.
     pub async fn report_sums(
         &self,
         days: Vec<String>,
@@ -456,8 +458,9 @@ impl LedgerClient {
         format!("reversed/{}", hex::encode(self.hash("reversed", msgid)))
     }
 
-    /// Keeps the reversal of a message for ever, if a restore may have lost that message. The ledger forgets request ids
-    /// after a day, and a till's file from before the reversal would then enter the message again.
+    /// Keeps the reversal of a message for ever, if a restore may have lost that message. The ledger forgets
+    /// request ids after a day, and a till's file from before the reversal would then enter the message
+    /// again.
     pub async fn keep_reversal(&self, msgid: &str) -> Result<(), GatewayError> {
         let name = self.reversal_name(msgid);
         if self.bill(&name).await?.may_be_lost { self.void_bill(name).await } else { Ok(()) }

@@ -5,10 +5,14 @@
 //! vendors (`sandbox`). A platform that knows the personal share needs no gateway: it calls the ledger.
 //!
 //! * `server` accepts connections and requests over HTTP and TLS, and refuses them at overload.
-//! * `handler` answers a request, once `members` has checked its signature. `message` and `fields` parse and write messages.
-//! * `ledger` pays and undoes payments, with the request ids of `ids`. `upstream` forwards requests to the platform.
-//! * `answer` reads and edits the platform's answers. `content` decodes bodies, and `redirect` keeps redirects at the gateway.
-//! * `person` finds the ids of the patients whom the platform names, with a key that `key_status` compares with the ledger's.
+//! * `handler` answers a request, once `members` has checked its signature. `message` and `fields` parse and
+//!   write messages.
+//! * `ledger` pays and undoes payments, with the request ids of `ids`. `upstream` forwards requests to the
+//!   platform.
+//! * `answer` reads and edits the platform's answers. `content` decodes bodies, and `redirect` keeps
+//!   redirects at the gateway.
+//! * `person` finds the ids of the patients whom the platform names, with a key that `key_status` compares
+//!   with the ledger's.
 //! * [`check`] examines settings before they are used.
 //! * `test_ledger` keeps a sandbox away from a real ledger.
 //! * `archive` reads and writes files, and `budget` limits the memory of all that are in progress.

@@ -1,4 +1,5 @@
-//! The days whose payments a restore may have lost. Their rows are [entered again](crate::reentry) on later days of the ledger.
+//! The days whose payments a restore may have lost. Their rows are [entered again](crate::reentry) on later
+//! days of the ledger.
 
 use crate::clock;
 use crate::error::GatewayError;

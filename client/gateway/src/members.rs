@@ -50,7 +50,8 @@ impl Members {
         self.pass_unlisted || self.listed.is_empty() || self.listed.values().flatten().any(may_be_sender)
     }
 
-    /// Checks the signature of a request. If the request names no institution, and only one has its key, that one is filled in.
+    /// Checks the signature of a request. If the request names no institution, and only one has its key, that
+    /// one is filled in.
     pub fn admit(
         &self,
         request: &mut Request,

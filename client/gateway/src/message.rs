@@ -41,7 +41,8 @@ impl Charset {
         if has_only_cuts && (has_whole_one || !is_gbk()) { Charset::Utf8 } else { Charset::Gbk }
     }
 
-    /// Reads a text in UTF-8 or GBK. Invalid characters are replaced, because a lenient program would read the rest.
+    /// Reads a text in UTF-8 or GBK. Invalid characters are replaced, because a lenient program would read
+    /// the rest.
     pub fn read(bytes: &[u8]) -> Cow<'_, str> {
         match Charset::of(bytes) {
             Charset::Utf8 => UTF_8.decode_with_bom_removal(bytes).0,
@@ -141,7 +142,8 @@ pub fn is_national(body: &[u8]) -> bool {
         }
 }
 
-/// The refusal of a text that is no JSON object. It gives the position but quotes nothing, because the text may have a name.
+/// The refusal of a text that is no JSON object. It gives the position but quotes nothing, because the text
+/// may have a name.
 fn not_json(text: &str) -> GatewayError {
     match serde_json::from_str::<serde::de::IgnoredAny>(text) {
         Ok(_) if text.trim_start().starts_with('{') => {

@@ -40,8 +40,8 @@ impl Monitor {
         }
     }
 
-    /// Logs and counts a refusal. Anybody may have written the request, so its fields are shown only if they have the
-    /// form of codes.
+    /// Logs and counts a refusal. Anybody may have written the request, so its fields are shown only if they
+    /// have the form of codes.
     pub fn refused(
         &self,
         refusal: Refusal,
@@ -58,7 +58,8 @@ impl Monitor {
         tracing::warn!(reason, peer, infno, institution, cause, "refused at the door: {text}");
     }
 
-    /// Counts and logs a request that was admitted. The gateway's own work is short, and counts as time in the ledger.
+    /// Counts and logs a request that was admitted. The gateway's own work is short, and counts as time in
+    /// the ledger.
     pub fn answered(&self, request: &Request, status: u16, elapsed: Duration, trace: Trace) {
         let kind = match MoneyTransaction::of(&request.infno) {
             Some(MoneyTransaction::DryRun) => "forecast",

@@ -1,7 +1,7 @@
 //! Serializes the messages about one patient, with a lock for each.
 //!
-//! A hospital may send a message again, or reverse it, while the first copy is in flight. The platform may then
-//! decide them in another order than the ledger, and one would undo what another has done.
+//! A hospital may send a message again, or reverse it, while the first copy is in flight. The platform may
+//! then decide them in another order than the ledger, and one would undo what another has done.
 
 use crate::error::GatewayError;
 use crate::message::Request;
@@ -25,7 +25,8 @@ struct PatientKey {
 pub struct PatientLocks(Mutex<BTreeMap<PatientKey, Arc<tokio::sync::Mutex<()>>>>);
 
 impl PatientLocks {
-    /// Waits until all earlier messages about the patient are answered. Later ones wait until the guard is dropped.
+    /// Waits until all earlier messages about the patient are answered. Later ones wait until the guard is
+    /// dropped.
     pub async fn lock(&self, request: &Request) -> Result<OwnedMutexGuard<()>, GatewayError> {
         let data = request.input(&["data", "druginfo"]).unwrap_or_default();
         let patient = PatientKey {

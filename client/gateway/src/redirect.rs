@@ -1,4 +1,5 @@
-//! Keeps the platform's redirects at the gateway. A hospital that followed one to the platform would bypass the ledger.
+//! Keeps the platform's redirects at the gateway. A hospital that followed one to the platform would bypass
+//! the ledger.
 
 /// Where a `Location` leads.
 #[derive(Debug, PartialEq, Eq)]
@@ -32,7 +33,8 @@ impl Address<'_> {
     }
 }
 
-/// Finds the target of a `Location`. `upstream` is the platform's address, and `host` the one that the hospital has called.
+/// Finds the target of a `Location`. `upstream` is the platform's address, and `host` the one that the
+/// hospital has called.
 pub fn target(location: &str, upstream: &str, host: Option<&str>) -> Target {
     let Some(upstream) = Address::parse(upstream) else { return Target::Elsewhere };
     let at_gateway = match Address::parse(location) {

@@ -34,7 +34,8 @@ pub struct TillRow {
     pub cancels: Option<String>,
     /// True if the till has reversed it.
     pub is_void: bool,
-    /// True if the till has cancelled this settlement by a row without aid, and so has paid the aid out in cash.
+    /// True if the till has cancelled this settlement by a row without aid, and so has paid the aid out in
+    /// cash.
     pub is_paid_out: bool,
     /// The platform's number of the patient.
     pub psn_no: String,
@@ -63,7 +64,8 @@ pub struct Difference {
     pub ledger: i64,
     /// The refusal of the ledger, if there was one.
     pub reason: Option<Reason>,
-    /// True if the ledger has the payment, and has refunded it. A gateway will show its next cancellation as aid, not as cash.
+    /// True if the ledger has the payment, and has refunded it. A gateway will show its next cancellation as
+    /// aid, not as cash.
     pub is_refunded: bool,
     /// The reason why nothing of the bill was entered.
     pub doubt: Option<Doubt>,
@@ -103,7 +105,8 @@ pub enum Interruption {
     Restored,
     /// The nodes refuse the time in this machine's request ids.
     WrongClock,
-    /// The node that has answered is older than this program, or does not let this certificate ask for the restore.
+    /// The node that has answered is older than this program, or does not let this certificate ask for the
+    /// restore.
     OlderNode,
     /// The certificate does not act for this institution.
     NotServed(String),
@@ -249,7 +252,8 @@ fn sort_for_reentry(rows: &[TillRow]) -> Vec<&TillRow> {
     ordered
 }
 
-/// Enters the rows with aid that the ledger lacks. They must be in the order of time. A dry run only lists the differences.
+/// Enters the rows with aid that the ledger lacks. They must be in the order of time. A dry run only lists
+/// the differences.
 ///
 /// `lost_after` is the time of a loss that the ledger no longer names.
 ///
@@ -335,7 +339,8 @@ struct Outcome {
     reason: Option<Reason>,
 }
 
-/// Compares the rows of a bill with the ledger after a run, and records what they say of a bill without a payment.
+/// Compares the rows of a bill with the ledger after a run, and records what they say of a bill without a
+/// payment.
 async fn conclude(
     client: &Client,
     rows: &[&TillRow],
@@ -386,8 +391,8 @@ fn has_valid_settlement(rows: &[&TillRow]) -> bool {
     rows.iter().any(|row| row.cancels.is_none() && !row.is_void)
 }
 
-/// Tells the ledger whether a till still has aid on a bill without a payment. No money moves. If the till has none, the
-/// bill becomes void, so that no other file pays it afterwards.
+/// Tells the ledger whether a till still has aid on a bill without a payment. No money moves. If the till has
+/// none, the bill becomes void, so that no other file pays it afterwards.
 async fn record_unpaid(
     ledger: &LedgerClient,
     rows: &[&TillRow],

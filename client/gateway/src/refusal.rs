@@ -1,4 +1,5 @@
-//! The reasons for which the listener refuses a connection or a request: overload, limits, and authentication.
+//! The reasons for which the listener refuses a connection or a request: overload, limits, and
+//! authentication.
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};

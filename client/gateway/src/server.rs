@@ -37,8 +37,8 @@ use tokio::time::{Instant, timeout_at};
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout for the body of a request.
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
-/// The longest time between two requests of a connection. Programs of hospitals keep theirs open, and some cannot
-/// cope with a connection that ends just when they need it.
+/// The longest time between two requests of a connection. Programs of hospitals keep theirs open, and some
+/// cannot cope with a connection that ends just when they need it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// The limit of the head of a request.
 const MAX_HEAD_BYTES: usize = 400 << 10;
@@ -237,7 +237,8 @@ impl Server {
         let refusal = match read {
             Ok((body, permits)) => {
                 head.extensions.insert(Peer(peer));
-                // A task of its own finishes the request even if the hospital hangs up, so that less is left to reverse.
+                // A task of its own finishes the request even if the hospital hangs up, so that less is left
+                // to reverse.
                 let answer = tokio::spawn(async move {
                     let _permits = permits;
                     self.gateway.answer(&head, body).await
@@ -250,7 +251,8 @@ impl Server {
         if !is_overflow {
             self.gateway.monitor.refused(refusal, Some(peer), None, None);
         }
-        // The body is drained first. Most programs lose an answer that comes earlier, unless they have sent `Expect`.
+        // The body is drained first. Most programs lose an answer that comes earlier, unless they have sent
+        // `Expect`.
         if !head.headers.contains_key(header::EXPECT) {
             _ = timeout_at(deadline, async { while let Some(Ok(_)) = body.frame().await {} }).await;
         }

@@ -32,7 +32,8 @@ pub struct Settings {
     pub tls_cert_file: Option<PathBuf>,
     /// The key of this certificate.
     pub tls_key_file: Option<PathBuf>,
-    /// True if a proxy encrypts the connections that leave this machine, so that the gateway may do without TLS.
+    /// True if a proxy encrypts the connections that leave this machine, so that the gateway may do without
+    /// TLS.
     pub plain: bool,
     /// True if messages of institutions without a section go to the platform, without aid.
     pub pass_unlisted: bool,
@@ -188,7 +189,8 @@ impl Settings {
         }
     }
 
-    /// Messages have names and identity numbers, so they leave this machine only by TLS or through a declared proxy.
+    /// Messages have names and identity numbers, so they leave this machine only by TLS or through a declared
+    /// proxy.
     fn check_encryption(&self) -> Result<(), CliError> {
         if self.plain {
             return Ok(());
@@ -265,7 +267,8 @@ impl Settings {
 }
 
 impl InstitutionSettings {
-    /// Reads the secrets, and returns a member for each. `is_local` is true if the gateway listens on this machine only.
+    /// Reads the secrets, and returns a member for each. `is_local` is true if the gateway listens on this
+    /// machine only.
     fn members(&self, code: &str, is_local: bool) -> Result<Vec<Member>, CliError> {
         let section = format!("institution.{code}");
         let quirks = Quirks {

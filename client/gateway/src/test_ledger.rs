@@ -1,4 +1,5 @@
-//! Tells a ledger for tests from a real one, in which nobody may invent persons, money or answers of a platform.
+//! Tells a ledger for tests from a real one, in which nobody may invent persons, money or answers of a
+//! platform.
 
 use client::Client;
 

@@ -22,11 +22,11 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_rustls::TlsConnector;
 
-/// The time after which an idle connection is closed. Most servers wait longer, so a request is never sent over a
-/// connection that the server is just closing.
+/// The time after which an idle connection is closed. Most servers wait longer, so a request is never sent
+/// over a connection that the server is just closing.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Headers that belong to a connection (RFC 9110, 7.6.1), besides those that `Connection` names. `Accept-Encoding`
-/// is among them, so that the platform chooses no coding that the gateway cannot read.
+/// Headers that belong to a connection (RFC 9110, 7.6.1), besides those that `Connection` names.
+/// `Accept-Encoding` is among them, so that the platform chooses no coding that the gateway cannot read.
 const HOP_BY_HOP_HEADERS: [HeaderName; 11] = [
     header::ACCEPT_ENCODING,
     header::HOST,
@@ -115,7 +115,8 @@ impl Upstream {
         if is_proxy_error(status) { Err(status.to_string()) } else { Ok(()) }
     }
 
-    /// Tries TLS with a whole request, because with TLS 1.3 a server refuses a client only after the handshake.
+    /// Tries TLS with a whole request, because with TLS 1.3 a server refuses a client only after the
+    /// handshake.
     pub async fn try_handshake(&self) -> Handshake {
         match timeout(PROBE_TIMEOUT, self.first_page()).await {
             Ok(Ok(_)) => Handshake::Works,
@@ -128,8 +129,8 @@ impl Upstream {
     }
 
     /// Forwards a request with its headers, because the platform checks the signature, too. If no connection
-    /// could be made, the failure is [`GatewayError::NotSent`]. `charset` is for texts that are added to an answer
-    /// without any of its own. Of a large answer, only the beginning is read.
+    /// could be made, the failure is [`GatewayError::NotSent`]. `charset` is for texts that are added to an
+    /// answer without any of its own. Of a large answer, only the beginning is read.
     pub async fn forward(
         &self,
         parts: &Parts,

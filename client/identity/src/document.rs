@@ -1,5 +1,5 @@
-//! The parser of identity documents, for all commands and the gateway. The Java library has the same rules, and
-//! `tests/vectors/documents.tsv` holds both to the same answers. `docs/persons.md` describes them.
+//! The parser of identity documents, for all commands and the gateway. The Java library has the same rules,
+//! and `tests/vectors/documents.tsv` holds both to the same answers. `docs/persons.md` describes them.
 
 use program::text::is_blank;
 use program::tr;
@@ -199,7 +199,8 @@ fn is_floating_point(number: &str) -> bool {
     }
 }
 
-/// Checks the number of an identity card: six digits of a place, the date of birth, three digits, and the check digit.
+/// Checks the number of an identity card: six digits of a place, the date of birth, three digits, and the
+/// check digit.
 fn check_card(number: &str) -> Result<(), DocumentFault> {
     let birth = match number.len() {
         _ if number.starts_with('0') => return Err(DocumentFault::Form),
@@ -300,7 +301,8 @@ mod tests {
                 }
             };
             assert_eq!(strict.err(), document.oddity());
-            // Only invisible characters that are no white space make the id differ from that of the text as it is.
+            // Only invisible characters that are no white space make the id differ from that of the text as
+            // it is.
             if kind == document.kind()
                 && !number.contains(|letter| is_blank(letter) && !letter.is_whitespace())
             {

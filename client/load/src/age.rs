@@ -1,5 +1,5 @@
-//! Keeps an old file from undoing what has happened since. The ledger knows the time of each office's last export of each
-//! table (rule `person-export`).
+//! Keeps an old file from undoing what has happened since. The ledger knows the time of each office's last
+//! export of each table (rule `person-export`).
 
 use crate::agency::{Agency, describe_refusal};
 use crate::table::Table;
@@ -62,7 +62,8 @@ impl Export<'_> {
         }
     }
 
-    /// Tells the ledger that the export has arrived, or returns the reason why the file does not count as one.
+    /// Tells the ledger that the export has arrived, or returns the reason why the file does not count as
+    /// one.
     pub async fn report(&self, rejected: u64) -> Result<Option<String>, CliError> {
         let rows = self.file.count();
         let has_statuses = match self.table {

@@ -17,7 +17,8 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use uuid::Uuid;
 
 const MAX_CONCURRENT_QUERIES: usize = 32;
-/// The most rows for which each person is looked up. A larger load first builds a filter of the known persons.
+/// The most rows for which each person is looked up. A larger load first builds a filter of the known
+/// persons.
 const MAX_ROWS_WITHOUT_FILTER: u64 = 10_000;
 /// The size of that filter: 32 MiB. With ten million persons, one other person in 190 is a false positive.
 const FILTER_BITS: u64 = 1 << 28;
@@ -58,8 +59,8 @@ impl Presence {
 /// The index of a row in its batch, and the answer to its call.
 pub type IndexedAnswer = (usize, Result<Success, Refused>);
 
-/// The cluster's clock, as read once and then advanced by this machine's monotonic clock. Request ids carry its time, so
-/// that they are valid even if this machine's time of day is wrong.
+/// The cluster's clock, as read once and then advanced by this machine's monotonic clock. Request ids carry
+/// its time, so that they are valid even if this machine's time of day is wrong.
 #[derive(Clone, Copy, Debug)]
 pub struct ClusterClock {
     time: SystemTime,
@@ -67,7 +68,8 @@ pub struct ClusterClock {
 }
 
 impl ClusterClock {
-    /// The clock of a node that has just sent this response. A response without a time gives this machine's clock.
+    /// The clock of a node that has just sent this response. A response without a time gives this machine's
+    /// clock.
     pub fn of(info: &v1::ServerInfoResponse) -> ClusterClock {
         let time = info.time.and_then(|time| SystemTime::try_from(time).ok());
         ClusterClock { time: time.unwrap_or_else(SystemTime::now), read_at: Instant::now() }
@@ -111,8 +113,8 @@ pub struct Agency {
 }
 
 impl Agency {
-    /// Reads how the province keeps its accounts. `info` is a fresh response of a node of the cluster, and `deadline` is
-    /// the longest time for each call.
+    /// Reads how the province keeps its accounts. `info` is a fresh response of a node of the cluster, and
+    /// `deadline` is the longest time for each call.
     pub async fn new(
         client: &Client,
         scope: Scope,

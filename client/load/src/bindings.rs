@@ -164,7 +164,8 @@ impl LoadRow for BindingRow {
 }
 
 impl BindingRow {
-    /// The verdict on a row that is outdated, or whose direct aid or quota cannot be loaded. Its relation is not sent either.
+    /// The verdict on a row that is outdated, or whose direct aid or quota cannot be loaded. Its relation is
+    /// not sent either.
     async fn rejection(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
         if agency.is_externally_held && self.direct.is_some() {
             return Ok(Some(Verdict::Rejected(tr!(
@@ -215,7 +216,8 @@ impl BindingRow {
         Ok(grants)
     }
 
-    /// Marks the account as uncovered, so that a new quota pays nothing until the bridge has frozen it and removed the mark.
+    /// Marks the account as uncovered, so that a new quota pays nothing until the bridge has frozen it and
+    /// removed the mark.
     async fn mark(&self, agency: &Agency, imported: &ImportedRelation) -> Result<Option<Call>, CliError> {
         let is_needed = agency.is_externally_held
             && self.freeze.is_empty()

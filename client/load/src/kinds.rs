@@ -23,7 +23,8 @@ kinds! {
         required: &[&["insurance"], AREAS],
         ..Kind::PLAIN
     };
-    /// The daily export of persons, with a row for each insurance that a person has or had. It may be a file of conflicts.
+    /// The daily export of persons, with a row for each insurance that a person has or had. It may be a file
+    /// of conflicts.
     EXPORT = Kind {
         has_several_rows: true,
         columns: PERSON_DATA_COLUMNS,
@@ -110,7 +111,8 @@ kinds! {
         key: &[&[PERSON.number]],
         ..Kind::PLAIN
     };
-    /// The rows of tills, for `reenter`. A void row was reversed, so a bill that is both valid and void is listed as in doubt.
+    /// The rows of tills, for `reenter`. A void row was reversed, so a bill that is both valid and void is
+    /// listed as in doubt.
     TILL_ROWS = Kind {
         has_several_rows: true,
         reads_void_rows: true,
@@ -138,7 +140,8 @@ kinds! {
         ],
         ..Kind::PLAIN
     };
-    /// The other side's payments and refunds, for `reconcile`. A bill may be refunded in parts, and be paid again.
+    /// The other side's payments and refunds, for `reconcile`. A bill may be refunded in parts, and be paid
+    /// again.
     SETTLEMENTS = Kind {
         has_several_rows: true,
         columns: &[

@@ -1,5 +1,6 @@
-//! Reads the tables that offices hand in, and loads the persons, balances, bindings and institutions of a province's book into
-//! the ledger. [`kinds`] declares each table, and [`Table`] reads it from a csv file or a workbook.
+//! Reads the tables that offices hand in, and loads the persons, balances, bindings and institutions of a
+//! province's book into the ledger. [`kinds`] declares each table, and [`Table`] reads it from a csv file or
+//! a workbook.
 //!
 //! ```no_run
 //! use load::{Agency, LoadOptions, PersonRow, Silent, Table, TableOptions, kinds};
@@ -14,12 +15,12 @@
 //! }
 //! ```
 //!
-//! A load reads its file three times. [`Table::open`] checks all of it before anything is sent. [`run`] then sends
-//! it a batch at a time, and notes each finished batch in a progress file. Last, it copies the rejected rows to a file of
-//! their own.
+//! A load reads its file three times. [`Table::open`] checks all of it before anything is sent. [`run`] then
+//! sends it a batch at a time, and notes each finished batch in a progress file. Last, it copies the rejected
+//! rows to a file of their own.
 //!
-//! Every row is idempotent without a request id: the ledger itself refuses a second enrolment, a second use of a
-//! reference, and a second relation. So a row may be sent again at any time, from any file.
+//! Every row is idempotent without a request id: the ledger itself refuses a second enrolment, a second use
+//! of a reference, and a second relation. So a row may be sent again at any time, from any file.
 //!
 //! A load adds what the ledger lacks. An [`update`] also changes the persons that it has.
 
@@ -86,7 +87,8 @@ pub struct LoadReport {
     pub not_counted: Option<String>,
 }
 
-/// Loads a file that was checked, or resumes an unfinished load of it. Stops sending when `interrupted` completes.
+/// Loads a file that was checked, or resumes an unfinished load of it. Stops sending when `interrupted`
+/// completes.
 ///
 /// # Errors
 /// The load has not finished. Another call resumes it, and does nothing twice.

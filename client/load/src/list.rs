@@ -1,4 +1,5 @@
-//! Reads a list of identity documents: a table, or lines without headings, each with `NUMBER` or `TYPE,NUMBER`.
+//! Reads a list of identity documents: a table, or lines without headings, each with `NUMBER` or
+//! `TYPE,NUMBER`.
 
 use crate::kinds::{COMMON, DOCUMENTS, PERSON, PERSON_NUMBER};
 use crate::observer::Observer;

@@ -7,8 +7,8 @@ pub trait Observer {
 
     fn warning(&self, text: &str);
 
-    /// Begins a pass over the rows of the file. `total` is their number, if it is known. The pass ends when the
-    /// returned value is dropped.
+    /// Begins a pass over the rows of the file. `total` is their number, if it is known. The pass ends when
+    /// the returned value is dropped.
     fn begin_pass(&self, step: String, total: Option<u64>) -> Box<dyn PassProgress>;
 }
 

@@ -80,7 +80,8 @@ pub fn write_rejects(
     path.map(Some).ok_or_else(|| file_exists_error(&first_choice))
 }
 
-/// A cell in a form that a spreadsheet neither rounds nor calculates. Amounts stay numbers, so that people can add them up.
+/// A cell in a form that a spreadsheet neither rounds nor calculates. Amounts stay numbers, so that people
+/// can add them up.
 fn escape_for_spreadsheet(column: Option<&Column>, content: &str) -> String {
     let cell = RawCell::new(content);
     let text = cell.text();

@@ -144,8 +144,8 @@ impl PersonRow {
         self.status.is_none_or(|status| status == Status::Normal)
     }
 
-    /// The first step of the row. A person whom the ledger knows is looked up first, because another enrolment would
-    /// change their insurance and end their relations.
+    /// The first step of the row. A person whom the ledger knows is looked up first, because another
+    /// enrolment would change their insurance and end their relations.
     async fn first_step(&self, agency: &Agency, presence: Presence) -> Result<Step, CliError> {
         if !agency.scope.contains(&self.area) {
             return Ok(rejected(tr!("the area {} does not belong to {}", self.area, agency.scope.code)));

@@ -1,5 +1,5 @@
-//! The progress file of a load, which lies beside the table. It has a line for the header, one for each finished batch,
-//! and one for the end. It holds no personal data.
+//! The progress file of a load, which lies beside the table. It has a line for the header, one for each
+//! finished batch, and one for the end. It holds no personal data.
 
 use crate::LoadOptions;
 use crate::agency::Agency;
@@ -14,7 +14,8 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 
-/// The version of the file. It must also change with the size of a batch, and with the number of batches in flight.
+/// The version of the file. It must also change with the size of a batch, and with the number of batches in
+/// flight.
 const VERSION: u32 = 1;
 const END_LINE: &str = "\"end\"\n";
 
@@ -28,8 +29,8 @@ pub struct LoadHeader {
     scope: String,
     /// A log index before all transactions of the load.
     index: u64,
-    /// The lines that an earlier, finished load of the same file has rejected. Only these are sent, so that nothing comes
-    /// back that has ended since, such as a relation.
+    /// The lines that an earlier, finished load of the same file has rejected. Only these are sent, so that
+    /// nothing comes back that has ended since, such as a relation.
     pub only: Option<Vec<u64>>,
 }
 
@@ -123,7 +124,8 @@ impl LoadProgress {
             }
         }
 
-        // A resumed load may find the file of rejects that it has written itself. A new one needs a free name.
+        // A resumed load may find the file of rejects that it has written itself. A new one needs a free
+        // name.
         if let Some(rejects) = &options.rejects
             && rejects.exists()
         {

@@ -43,8 +43,8 @@ pub trait LoadRow: ReadRow {
 pub enum Verdict {
     /// The load has changed the ledger, which now has the row.
     Loaded,
-    /// The ledger already had the row as it is. The value is the id of its person or its relation, or empty if an earlier
-    /// load has finished the row.
+    /// The ledger already had the row as it is. The value is the id of its person or its relation, or empty
+    /// if an earlier load has finished the row.
     AlreadyPresent(String),
     /// The balance is zero, which needs no entry.
     Zero,

@@ -42,8 +42,8 @@ pub async fn send_all<R: LoadRow>(
         std::thread::spawn(move || read_batches::<R>(&table, done, retry_lines.as_deref(), &sender))
     };
 
-    // A batch starts only when the one `MAX_BATCHES_IN_FLIGHT` before it is recorded. So an earlier run has sent at most
-    // that many batches beyond its progress file.
+    // A batch starts only when the one `MAX_BATCHES_IN_FLIGHT` before it is recorded. So an earlier run has
+    // sent at most that many batches beyond its progress file.
     let uncertain_batches = if progress.is_resumed { R::MAX_BATCHES_IN_FLIGHT } else { 0 };
     let resumed_index = progress.index;
     let loads =

@@ -1,5 +1,5 @@
-//! An external merge sort, for more rows than memory holds. Sorted runs go to unlinked files, which vanish with the
-//! process.
+//! An external merge sort, for more rows than memory holds. Sorted runs go to unlinked files, which vanish
+//! with the process.
 
 use ledger::codec;
 use program::CliError;

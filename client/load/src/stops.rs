@@ -1,4 +1,5 @@
-//! Asks for a confirmation before one file takes the aid from many persons or institutions. A wrong column looks like that.
+//! Asks for a confirmation before one file takes the aid from many persons or institutions. A wrong column
+//! looks like that.
 
 use crate::table::Table;
 use program::{CliError, Exit};

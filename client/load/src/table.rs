@@ -1,7 +1,7 @@
 //! The one reader of the tables that offices hand in, with millions of rows, in bounded memory.
 //!
-//! [`Table::open`] checks the headings, and goes through all rows once. Each later pass, [`Rows`], then knows what the file
-//! as a whole says about a row: that others contradict it, or that its numbers were rounded.
+//! [`Table::open`] checks the headings, and goes through all rows once. Each later pass, [`Rows`], then knows
+//! what the file as a whole says about a row: that others contradict it, or that its numbers were rounded.
 
 mod first_pass;
 mod headings;
@@ -106,7 +106,8 @@ impl Table {
         Ok(Rows::new(self.clone(), self.header.restart().map_err(|cause| self.read_error(cause))?))
     }
 
-    /// Passes each row that is not skipped to `visit`. The first one that is rejected ends the pass with its reason.
+    /// Passes each row that is not skipped to `visit`. The first one that is rejected ends the pass with its
+    /// reason.
     pub fn for_each(&self, mut visit: impl FnMut(&Rows) -> Result<(), String>) -> Result<(), CliError> {
         let mut rows = self.rows()?;
         while rows.advance()? {

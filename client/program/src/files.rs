@@ -1,8 +1,8 @@
-//! Atomic writes: a file appears as a whole or not at all. It is written under a temporary name, synced, and then
-//! renamed.
+//! Atomic writes: a file appears as a whole or not at all. It is written under a temporary name, synced, and
+//! then renamed.
 //!
-//! A [`PartialFile`] never replaces another file. A [`Draft`] replaces its own earlier version, and is hashed while
-//! it is written.
+//! A [`PartialFile`] never replaces another file. A [`Draft`] replaces its own earlier version, and is hashed
+//! while it is written.
 //!
 //! ```no_run
 //! # use std::path::Path;
@@ -52,8 +52,8 @@ impl PartialFile {
     }
 
     fn create_with_mode(path: PathBuf, mode: u32) -> Result<PartialFile, CliError> {
-        // The file is truncated only once it is locked. So the remains of a killed process are overwritten, but a
-        // file that another process is writing is not.
+        // The file is truncated only once it is locked. So the remains of a killed process are overwritten,
+        // but a file that another process is writing is not.
         let file = File::options().create(true).truncate(false).write(true).mode(mode).open(&path);
         let file = file.map_err(|error| write_error(&path, &error))?;
         match file.try_lock() {
@@ -208,8 +208,8 @@ pub struct MovedFile {
 
 /// Renames finished drafts to their final names. Returns the files that were moved aside for them.
 ///
-/// The file `manifest` lists the SHA-256 of the files that were published last. These are replaced. Any other file
-/// with the name of a draft may hold somebody's work, so it is moved aside.
+/// The file `manifest` lists the SHA-256 of the files that were published last. These are replaced. Any other
+/// file with the name of a draft may hold somebody's work, so it is moved aside.
 ///
 /// # Errors
 /// A file cannot be renamed. The files before it already have their final names.
@@ -311,8 +311,8 @@ pub fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     name.into()
 }
 
-/// The owner of a file, if it is another user. None if its metadata cannot be read, which the caller's next step will
-/// report.
+/// The owner of a file, if it is another user. None if its metadata cannot be read, which the caller's next
+/// step will report.
 pub fn other_owner(path: &Path) -> Option<u32> {
     let owner = fs::metadata(path).ok()?.uid();
     (owner != rustix::process::geteuid().as_raw()).then_some(owner)

@@ -1,4 +1,5 @@
-//! Parses the command line, and shows its help and its usage errors in the language of the user. clap writes only English.
+//! Parses the command line, and shows its help and its usage errors in the language of the user. clap writes
+//! only English.
 
 use crate::i18n::relayed::CLAP;
 use crate::i18n::{chinese, is_chinese};
@@ -34,7 +35,8 @@ fn with_best_suggestion(mut error: clap::Error) -> clap::Error {
     error
 }
 
-/// The error for a flag or a choice that was removed. Clap would suggest one that is spelled alike, and means something else.
+/// The error for a flag or a choice that was removed. Clap would suggest one that is spelled alike, and means
+/// something else.
 fn removal(error: &clap::Error) -> Option<CliError> {
     let name = match error.kind() {
         ErrorKind::UnknownArgument => {
@@ -68,8 +70,8 @@ fn width() -> usize {
     termwidth().min(MAX_WIDTH)
 }
 
-/// The section of a help page with these commands. A long one is continued with a backslash, because a pasted command
-/// would otherwise run without its last flags, such as `--dry-run`.
+/// The section of a help page with these commands. A long one is continued with a backslash, because a pasted
+/// command would otherwise run without its last flags, such as `--dry-run`.
 pub fn examples_section<'a>(commands: impl IntoIterator<Item = &'a str>) -> String {
     let options = Options::new(EXAMPLE_WIDTH)
         .initial_indent("  ")
@@ -101,7 +103,8 @@ pub fn localize(mut command: Command) -> Command {
         command = command.after_long_help(text);
     }
 
-    // clap breaks lines only at spaces, so `translate_page` does it instead. The help has more room below a long flag.
+    // clap breaks lines only at spaces, so `translate_page` does it instead. The help has more room below a
+    // long flag.
     let longest_flag = command.get_arguments().filter_map(Arg::get_long).map(str::len).max().unwrap_or(0);
     command
         .term_width(0)

@@ -1,8 +1,9 @@
 //! Translates the texts that people read: they are in English, or in Chinese from one catalogue.
 //!
-//! English texts stand in the source, in [`tr!`]. The catalogue `zh.toml` has the Chinese for each of them, for the help,
-//! and for the texts of libraries. [`relayed`] translates texts that arrive already formatted. Logs, JSON, and everything
-//! else that programs read stay in English. A text that goes to both people and the log is a [`Message`].
+//! English texts stand in the source, in [`tr!`]. The catalogue `zh.toml` has the Chinese for each of them,
+//! for the help, and for the texts of libraries. [`relayed`] translates texts that arrive already formatted.
+//! Logs, JSON, and everything else that programs read stay in English. A text that goes to both people and
+//! the log is a [`Message`].
 
 use proto::v1::Reason;
 use std::cell::Cell;
@@ -35,7 +36,8 @@ const CATALOGUE: &str = include_str!("i18n/zh.toml");
 /// The Chinese of each English text.
 type Translations = BTreeMap<String, String>;
 
-/// The catalogue, by its parts. The part `api` has the names of fields and values, which come from the protos.
+/// The catalogue, by its parts. The part `api` has the names of fields and values, which come from the
+/// protos.
 pub static PARTS: LazyLock<BTreeMap<String, Translations>> = LazyLock::new(|| {
     let mut parts: BTreeMap<String, Translations> =
         toml::from_str(CATALOGUE).expect("the catalogue is well-formed");

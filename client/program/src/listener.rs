@@ -1,4 +1,5 @@
-//! Accepts the connections of a port. Each server decides which of them it admits, and with which certificate.
+//! Accepts the connections of a port. Each server decides which of them it admits, and with which
+//! certificate.
 
 use futures::Stream;
 use std::io;
@@ -16,7 +17,8 @@ pub struct Accepted {
     pub address: IpAddr,
 }
 
-/// The connections of a port. The stream never ends: if the process has no free file descriptor, it waits for one.
+/// The connections of a port. The stream never ends: if the process has no free file descriptor, it waits for
+/// one.
 pub fn connections(listener: TcpListener) -> impl Stream<Item = Accepted> + Send + Unpin {
     Box::pin(futures::stream::unfold(listener, |listener| async {
         loop {
@@ -36,7 +38,8 @@ pub fn connections(listener: TcpListener) -> impl Stream<Item = Accepted> + Send
 impl Accepted {
     /// Runs a TLS handshake. The first byte and the rest must each arrive within `limit`.
     ///
-    /// Returns none if the client sends nothing. That is no failure, because load balancers and browsers do so.
+    /// Returns none if the client sends nothing. That is no failure, because load balancers and browsers do
+    /// so.
     pub async fn handshake<S, F>(
         self,
         limit: Duration,

@@ -1,6 +1,7 @@
 //! Writes the log of the process to stderr, in a thread of its own.
 //!
-//! Logging never blocks or fails, even if the reader of stderr hangs or has exited. Lines may be lost instead.
+//! Logging never blocks or fails, even if the reader of stderr hangs or has exited. Lines may be lost
+//! instead.
 
 mod throttle;
 
@@ -53,11 +54,13 @@ pub enum LogFormat {
     Json,
 }
 
-/// Parses the setting `log.level`: a level such as `info`, or levels by module, such as `info,node::raft=debug`.
+/// Parses the setting `log.level`: a level such as `info`, or levels by module, such as
+/// `info,node::raft=debug`.
 pub fn parse_filter(text: &str) -> Result<Targets, String> {
     let directives: Vec<&str> =
         text.split(',').map(str::trim).filter(|directive| !directive.is_empty()).collect();
-    // The library would take a misspelt level for the name of a module, and drop the lines of all other modules.
+    // The library would take a misspelt level for the name of a module, and drop the lines of all other
+    // modules.
     for directive in &directives {
         let level = directive.rsplit_once('=').map_or(*directive, |(_, level)| level);
         if level.parse::<LevelFilter>().is_err() {
@@ -84,8 +87,8 @@ pub fn init(filter: Targets, format: LogFormat) {
     }
 }
 
-/// Starts the thread of the log before [`init`], so that [`write_line`] cannot block from now on. `observer` gets a copy
-/// of every line.
+/// Starts the thread of the log before [`init`], so that [`write_line`] cannot block from now on. `observer`
+/// gets a copy of every line.
 pub fn start_with_observer(observer: fn(&[u8])) {
     OBSERVER.get_or_init(|| observer);
     start_thread();
@@ -101,8 +104,8 @@ fn start_thread() {
     });
 }
 
-/// Makes every write go to the end of stderr if it is a file. With `2>log`, the shell does not open the file in this
-/// mode, and a write after logrotate has truncated the file (`copytruncate`) would leave a hole.
+/// Makes every write go to the end of stderr if it is a file. With `2>log`, the shell does not open the file
+/// in this mode, and a write after logrotate has truncated the file (`copytruncate`) would leave a hole.
 fn append_to_stderr() {
     let stderr = io::stderr();
     if let Ok(flags) = rustix::fs::fcntl_getfl(&stderr) {

@@ -1,14 +1,16 @@
-//! Masks ids of persons, identity numbers and keys in texts that come from others, such as the error of a database, or that
-//! leave the operator's hands.
+//! Masks ids of persons, identity numbers and keys in texts that come from others, such as the error of a
+//! database, or that leave the operator's hands.
 
 /// A hexadecimal number with at least this many digits may be an id or a key.
 const MIN_SECRET_HEX_DIGITS: usize = 32;
-/// Patterns for [`starts_with_pattern`]. An identity number has the year and the month of birth in its middle.
+/// Patterns for [`starts_with_pattern`]. An identity number has the year and the month of birth in its
+/// middle.
 const PATTERNS: [&str; 2] = ["hhhhhhhh-hhhh-hhhh-hhhh-hhhhhhhhhhhh", "000000y000m000000x"];
 /// The numbers of digits of an old identity number, of a new one without its check letter, and of a new one.
 const IDENTITY_NUMBER_DIGITS: [usize; 3] = [15, 17, 18];
 
-/// Replaces each UUID, identity number, long hexadecimal number and block of PEM by what `replacement` returns for it.
+/// Replaces each UUID, identity number, long hexadecimal number and block of PEM by what `replacement`
+/// returns for it.
 pub fn replace_secrets(text: &str, mut replacement: impl FnMut(&str) -> String) -> String {
     let mut masked = String::with_capacity(text.len());
     let mut rest = text;

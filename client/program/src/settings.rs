@@ -1,7 +1,7 @@
 //! Reads the settings file of a service. It is TOML, and may be saved in any of the usual encodings.
 //!
-//! An error names the file, the line, the mistake, and the command that checks the file again. [`value`] parses durations
-//! and sizes, and `syntax` explains the errors of the parser.
+//! An error names the file, the line, the mistake, and the command that checks the file again. [`value`]
+//! parses durations and sizes, and `syntax` explains the errors of the parser.
 
 mod syntax;
 pub mod value;
@@ -85,7 +85,8 @@ impl SettingsFile {
         ))
     }
 
-    /// Creates the error for a key that does not exist. It names the key that was probably meant, or else all keys.
+    /// Creates the error for a key that does not exist. It names the key that was probably meant, or else all
+    /// keys.
     pub fn unknown_key(&self, line: usize, name: &str, suggestion: Option<&str>, known: &[&str]) -> CliError {
         self.error(line, tr!("{name}: no such key", name)).because(match (removed::step(name), suggestion) {
             (Some(step), _) => step,

@@ -1,9 +1,10 @@
 //! Decodes text that people have saved or typed, however their program wrote it.
 //!
-//! A file is UTF-8 or GB18030, or UTF-16 with a byte order mark, and has the line ends of Windows, Unix or an old Mac.
-//! Values may have full-width digits, other dashes, and invisible spaces.
+//! A file is UTF-8 or GB18030, or UTF-16 with a byte order mark, and has the line ends of Windows, Unix or an
+//! old Mac. Values may have full-width digits, other dashes, and invisible spaces.
 //!
-//! The encoding is decided once for a file. A single word cannot tell it: the bytes of 状态 in GB18030 are valid UTF-8.
+//! The encoding is decided once for a file. A single word cannot tell it: the bytes of 状态 in GB18030 are
+//! valid UTF-8.
 
 use crate::tr;
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
@@ -20,7 +21,8 @@ const MAX_SAMPLE_LINE_BYTES: u64 = 16 << 10;
 /// The character with which some programs of DOS end a file.
 const CTRL_Z: char = '\u{1a}';
 
-/// The encoding of a text: that of its byte order mark, or else UTF-8 or GB18030. Each clone of `text` reads all of it.
+/// The encoding of a text: that of its byte order mark, or else UTF-8 or GB18030. Each clone of `text` reads
+/// all of it.
 ///
 /// # Errors
 /// The text has another encoding, or bytes that are invalid in its own.
@@ -83,8 +85,8 @@ fn first_invalid_line(text: impl Read, encoding: &'static Encoding) -> io::Resul
     }
 }
 
-/// Reads a text as UTF-8, without a byte order mark, and with `\n` at the end of each line. A text in UTF-8 keeps its
-/// invalid bytes, so that the caller can name their line.
+/// Reads a text as UTF-8, without a byte order mark, and with `\n` at the end of each line. A text in UTF-8
+/// keeps its invalid bytes, so that the caller can name their line.
 pub struct TextReader<R: Read> {
     text: DecodeReaderBytes<R, Vec<u8>>,
     /// True if the last byte was a carriage return. A line feed after it belongs to the same line end.
@@ -141,14 +143,16 @@ pub fn read_unicode(path: &Path) -> io::Result<String> {
     }
 }
 
-/// True for invisible characters: spaces of all kinds, control characters, and marks of the encoding and of the direction.
+/// True for invisible characters: spaces of all kinds, control characters, and marks of the encoding and of
+/// the direction.
 pub fn is_blank(character: char) -> bool {
     let is_mark =
         matches!(character, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}' | '\u{feff}');
     character.is_whitespace() || character.is_control() || is_mark
 }
 
-/// Converts full-width characters, dashes and spaces to ASCII, for amounts, dates and ids: `１４－９` becomes `14-9`.
+/// Converts full-width characters, dashes and spaces to ASCII, for amounts, dates and ids: `１４－９` becomes
+/// `14-9`.
 pub fn to_half_width(text: &str) -> Cow<'_, str> {
     if text.is_ascii() {
         return Cow::Borrowed(text);

@@ -40,9 +40,9 @@ impl From<Consistency> for Option<pb::Consistency> {
 
 /// A client for the nodes of a cluster. Clones are cheap and share their connections.
 ///
-/// Any node will do, because nodes forward transactions to their leader. If you give several nodes,
-/// the client moves on to the next one when a node does not answer. Once it has seen a restored cluster at one of its
-/// addresses, it sends nothing to the cluster that the restore has replaced.
+/// Any node will do, because nodes forward transactions to their leader. If you give several nodes, the
+/// client moves on to the next one when a node does not answer. Once it has seen a restored cluster at one of
+/// its addresses, it sends nothing to the cluster that the restore has replaced.
 ///
 /// Each connection uses one certificate of the client's [`Keyring`]: the one for the caller that
 /// the client is [acting as](Client::acting_as).
@@ -176,14 +176,15 @@ impl Client {
         Client { metadata: self.metadata.with(proto::APPROVER, login), ..self.clone() }
     }
 
-    /// Returns a client that makes every call under the name of a member of staff or of a reader, with exactly that
-    /// person's rights. This needs the certificate of the agency's desk, such as `desk/32`.
+    /// Returns a client that makes every call under the name of a member of staff or of a reader, with
+    /// exactly that person's rights. This needs the certificate of the agency's desk, such as `desk/32`.
     pub fn on_behalf_of(&self, name: &Name) -> Client {
         Client { metadata: self.metadata.with(proto::ON_BEHALF_OF, &name.to_string()), ..self.clone() }
     }
 
-    /// Returns a client that states the fingerprint of the pseudonymisation key with which you compute the ids of persons.
-    /// If the ledger has only other keys, each call fails with [`WrongPersonKey`](crate::Reason::WrongPersonKey).
+    /// Returns a client that states the fingerprint of the pseudonymisation key with which you compute the
+    /// ids of persons. If the ledger has only other keys, each call fails with
+    /// [`WrongPersonKey`](crate::Reason::WrongPersonKey).
     pub fn with_person_key(&self, fingerprint: &str) -> Client {
         Client { metadata: self.metadata.with(proto::KEY_FINGERPRINT, fingerprint), ..self.clone() }
     }
@@ -196,7 +197,8 @@ impl Client {
         }
     }
 
-    /// True if both clients use the same certificate, and name the same staff and key. Then their transactions may share a message.
+    /// True if both clients use the same certificate, and name the same staff and key. Then their
+    /// transactions may share a message.
     pub fn shares_connections(&self, other: &Client) -> bool {
         Arc::ptr_eq(&self.endpoints, &other.endpoints) && self.metadata == other.metadata
     }
@@ -221,8 +223,8 @@ impl Client {
         addresses.map(|address| Client::of_nodes(self.nodes.only(address.clone()))).collect()
     }
 
-    /// Sends further calls first to the node at this position among the addresses, until it fails. This also holds for all
-    /// clients that share these connections.
+    /// Sends further calls first to the node at this position among the addresses, until it fails. This also
+    /// holds for all clients that share these connections.
     pub fn prefer_node(&self, position: usize) {
         self.endpoints.prefer(position);
     }
@@ -240,8 +242,7 @@ impl Client {
         Client { consistency, ..self.clone() }
     }
 
-    /// Returns a client with another deadline for each call with all its attempts. The default is
-    /// 15 s.
+    /// Returns a client with another deadline for each call with all its attempts. The default is 15 s.
     pub fn within(&self, deadline: Duration) -> Client {
         let settings = ConnectSettings { deadline, ..self.settings };
         Client { settings, ..self.clone() }
@@ -255,7 +256,8 @@ impl Client {
     }
 
     /// The connection to the currently preferred node. Use it with the generated clients of
-    /// [`proto::v1`](crate::v1), for methods that this SDK does not wrap. Such calls neither fail over nor check the node's cluster.
+    /// [`proto::v1`](crate::v1), for methods that this SDK does not wrap. Such calls neither fail over nor
+    /// check the node's cluster.
     pub fn channel(&self) -> Channel {
         self.endpoints.preferred().channel
     }

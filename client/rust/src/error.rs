@@ -133,8 +133,7 @@ pub(crate) fn classify(status: &Status) -> StatusClass {
     StatusClass { is_retryable, may_have_reached }
 }
 
-/// True if a transaction may still be decided after it was answered with this reason instead of an
-/// outcome.
+/// True if a transaction may still be decided after it was answered with this reason instead of an outcome.
 pub(crate) fn may_be_decided(reason: Reason) -> bool {
     let never_proposed = [
         Reason::NoLeader,

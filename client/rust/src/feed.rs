@@ -60,8 +60,8 @@ impl Feed {
         self
     }
 
-    /// Continues behind an entry that [`Feed::last_entry`] has named. The feed fails with `INDEX_IN_FUTURE` if the log
-    /// now has another entry in that place, as after the disk of an only voter was reverted.
+    /// Continues behind an entry that [`Feed::last_entry`] has named. The feed fails with `INDEX_IN_FUTURE`
+    /// if the log now has another entry in that place, as after the disk of an only voter was reverted.
     pub fn after_entry(mut self, last_entry: impl Into<String>) -> Feed {
         self.last_entry = last_entry.into();
         self

@@ -16,9 +16,10 @@ use tonic::metadata::MetadataMap;
 use tonic::transport::Channel;
 
 impl Client {
-    /// Asks for a path of the HTTP API, such as `/v1/months/2026-10/positions`, and returns the node's response with
-    /// all fields of its version. It is for programs that pass JSON on. Like every query, it fails over to another node
-    /// while one cannot answer. Any other status, such as 404, is a response and no error.
+    /// Asks for a path of the HTTP API, such as `/v1/months/2026-10/positions`, and returns the node's
+    /// response with all fields of its version. It is for programs that pass JSON on. Like every query, it
+    /// fails over to another node while one cannot answer. Any other status, such as 404, is a response and
+    /// no error.
     pub async fn get_json(&self, path: &str) -> Result<Response<Bytes>, Error> {
         let path: PathAndQuery = path
             .parse()

@@ -36,8 +36,7 @@ pub enum Outcome {
     /// - `RequestExpired`: the ledger no longer remembers ids that are this old. An earlier copy
     ///   may have been done. See [`Refused::first`], and look for the payment's reference in the
     ///   reconciliation of the day. If the id is new, this machine's clock is behind.
-    /// - `NotBegun`: the ledger has not begun. A copy that is still on its way may be done after it
-    ///   begins.
+    /// - `NotBegun`: the ledger has not begun. A copy that is still on its way may be done after it begins.
     Refused(Refused),
     /// The transaction was sent, but no reply came in time. It may have been done or not.
     ///
@@ -226,8 +225,7 @@ impl Success {
 pub struct Refused {
     /// The transaction's request id.
     pub request_id: RequestId,
-    /// The reason. [`Reason::Unspecified`] stands for a number that this version of the SDK does
-    /// not know.
+    /// The reason. [`Reason::Unspecified`] stands for a number that this version of the SDK does not know.
     pub reason: Reason,
     /// The reason's number in the catalogue.
     pub number: i32,
@@ -248,9 +246,8 @@ pub struct Refused {
 }
 
 impl Refused {
-    /// True if the same call was not done and never will be. False for `RequestTooEarly`,
-    /// `RequestExpired` and `NotBegun`, which the ledger does not remember. See
-    /// [`Outcome::Refused`].
+    /// True if the same call was not done and never will be. False for `RequestTooEarly`, `RequestExpired`
+    /// and `NotBegun`, which the ledger does not remember. See [`Outcome::Refused`].
     pub const fn is_final(&self) -> bool {
         !matches!(self.reason, Reason::RequestTooEarly | Reason::RequestExpired | Reason::NotBegun)
     }
@@ -317,8 +314,7 @@ pub(crate) fn decode(request: RequestId, bytes: &[u8]) -> Option<ItemResult> {
     from_proto(request, result)
 }
 
-/// Reads a result. Returns none if it belongs to another request, or if this version does not
-/// understand it.
+/// Reads a result. Returns none if it belongs to another request, or if this version does not understand it.
 pub(crate) fn from_proto(request: RequestId, result: pb::Result) -> Option<ItemResult> {
     let mut buffer = [0; uuid::fmt::Hyphenated::LENGTH];
     if result.request_id != *request.uuid().hyphenated().encode_lower(&mut buffer) {

@@ -105,7 +105,8 @@ impl Client {
         Ok(ask!(self.find_payment(request) -> payments))
     }
 
-    /// What happened to a bill. The issuer is an institution's code, or for a premium the two digits of the province.
+    /// What happened to a bill. The issuer is an institution's code, or for a premium the two digits of the
+    /// province.
     pub async fn bill(
         &self,
         issuer: impl Into<String>,
@@ -133,7 +134,8 @@ impl Client {
         Ok(ask!(self.find_payment(request) -> is_revised))
     }
 
-    /// The last restore, with the provinces that are still catching up. None if the ledger was never restored.
+    /// The last restore, with the provinces that are still catching up. None if the ledger was never
+    /// restored.
     pub async fn restore(&self) -> Result<Read<Option<pb::Restore>>, Error> {
         self.restore_for("").await
     }
@@ -197,7 +199,8 @@ impl Client {
         attempts.await.map_err(RetryError::into_error)
     }
 
-    /// If the ledger was restored, the time after which it may have lost payments. The institution must be registered.
+    /// If the ledger was restored, the time after which it may have lost payments. The institution must be
+    /// registered.
     pub async fn lost_after(
         &self,
         institution: impl Into<String>,
@@ -245,8 +248,7 @@ impl Client {
         ask!(self.get_policy(request) -> policy).found("policy")
     }
 
-    /// An area's tariffs for a premium of a year. None before the first tariff. Then no premium can
-    /// be paid.
+    /// An area's tariffs for a premium of a year. None before the first tariff. Then no premium can be paid.
     pub async fn tariff(
         &self,
         area: impl Into<String>,
@@ -299,7 +301,8 @@ impl Client {
         ask!(self.get_statistics(request) -> statistics).found("report")
     }
 
-    /// Returns those of at most 1,000 persons whom any agency has enrolled. Only agencies and their staff may ask.
+    /// Returns those of at most 1,000 persons whom any agency has enrolled. Only agencies and their staff may
+    /// ask.
     pub async fn find_enrolled(&self, persons: Vec<String>) -> Result<Read<Vec<pb::Enrolled>>, Error> {
         let request = pb::FindEnrolledRequest { persons, consistency: self.consistency.into() };
         let deadline = Instant::now() + self.settings.deadline;
@@ -311,8 +314,8 @@ impl Client {
         attempts.await.map_err(RetryError::into_error)
     }
 
-    /// Tells whether relatives may pay a patient's bill. The node answers without the leader, whatever the consistency.
-    /// If `age_ms` in the header is above [`proto::MAX_DONOR_CHECK_AGE_MS`], ask another node.
+    /// Tells whether relatives may pay a patient's bill. The node answers without the leader, whatever the
+    /// consistency. If `age_ms` in the header is above [`proto::MAX_DONOR_CHECK_AGE_MS`], ask another node.
     pub async fn check_donors(&self, person: impl Into<String>) -> Result<pb::CheckDonorsResponse, Error> {
         let request = pb::CheckDonorsRequest { person: person.into() };
         let deadline = Instant::now() + self.settings.deadline;

@@ -9,7 +9,8 @@ use proto::v1 as pb;
 use tokio::time::Instant;
 
 impl Client {
-    /// Those of the addresses whose nodes belong to a cluster that a restore has replaced. The client sends them nothing.
+    /// Those of the addresses whose nodes belong to a cluster that a restore has replaced. The client sends
+    /// them nothing.
     pub async fn replaced_addresses(&self) -> Vec<String> {
         self.nodes.succession.replaced_addresses().await
     }

@@ -68,9 +68,8 @@ impl Client {
     /// Undecided transactions are sent again with the same bytes. While the cluster is overloaded, long
     /// messages of this client and its clones get backpressure, and wait for one another.
     ///
-    /// Returns one result for each transaction, in the same order. No transaction affects the
-    /// result of another. A transaction larger than [`TRANSACTION_BYTES_MAX`] is malformed and is
-    /// not sent.
+    /// Returns one result for each transaction, in the same order. No transaction affects the result of
+    /// another. A transaction larger than [`TRANSACTION_BYTES_MAX`] is malformed and is not sent.
     pub async fn submit_batch(&self, batch: &[Prepared]) -> Vec<Result<Outcome, Error>> {
         let deadline = Instant::now() + self.settings.deadline;
         // None stands for a transaction that is still undecided.
@@ -186,8 +185,7 @@ impl Client {
         attempts.await
     }
 
-    /// Returns the outcome of an earlier request of this client's caller, if the ledger remembers
-    /// one.
+    /// Returns the outcome of an earlier request of this client's caller, if the ledger remembers one.
     ///
     /// None means that the request was not decided yet, or so long ago that the ledger has
     /// forgotten it. A copy that is still on its way may be decided later.
@@ -259,8 +257,7 @@ impl Client {
 fn outcome_without_response(request: RequestId, retry_error: RetryError) -> Result<Outcome, Error> {
     let error = Error::of(&retry_error.status);
     match error {
-        // Malformed bytes are malformed on every node, so no attempt can have brought them into the
-        // log.
+        // Malformed bytes are malformed on every node, so no attempt can have brought them into the log.
         Error::Malformed { .. } if retry_error.is_permanent => Err(error),
         _ if retry_error.may_have_reached => Ok(Outcome::Unknown(request)),
         _ if retry_error.is_permanent => Err(error),

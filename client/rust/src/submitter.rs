@@ -399,8 +399,7 @@ impl Driver {
     /// Takes back the transactions that have no answer. They are sent again to the next node.
     fn handle_failure(&mut self, slot: usize, status: &Status) {
         self.last_error = describe(status);
-        // The status belongs to the stream, not to a batch. The server may have begun to work on
-        // any of them.
+        // The status belongs to the stream, not to a batch. The server may have begun to work on any of them.
         let in_flight = std::mem::take(&mut self.in_flight);
         for mut job in in_flight.into_iter().rev().flat_map(|batch| batch.jobs.into_iter().rev()).flatten() {
             job.may_have_reached = true;

@@ -17,8 +17,7 @@ use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status, Streaming};
 
-/// The client fails over if a server sends nothing for this long. Servers send a heartbeat every few
-/// seconds.
+/// The client fails over if a server sends nothing for this long. Servers send a heartbeat every few seconds.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(15);
 /// The maximum size of one entry, with its answers and its transactions.
 const MAX_ENTRY_BYTES: usize = 2 * MAX_RESPONSE_BYTES;

@@ -148,8 +148,8 @@ impl Watch {
         })
     }
 
-    /// The sender of the decision at a place in the entry that was returned last. Only agencies and auditors get
-    /// senders, in a watch [`with_transactions`](Watch::with_transactions).
+    /// The sender of the decision at a place in the entry that was returned last. Only agencies and auditors
+    /// get senders, in a watch [`with_transactions`](Watch::with_transactions).
     pub fn sender(&self, place: u32) -> Option<&pb::Sender> {
         let begun = self.senders.partition_point(|run| run.place <= place);
         let run = self.senders[..begun].last()?;

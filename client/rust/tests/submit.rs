@@ -298,8 +298,7 @@ async fn an_answer_that_is_too_large_to_take_leaves_it_unknown() {
 #[tokio::test]
 async fn too_early_is_not_final() {
     let ledger = Arc::new(FakeLedger::default());
-    // The first copy is delayed. The second one is refused at once, because its id is ahead of
-    // ledger time.
+    // The first copy is delayed. The second one is refused at once, because its id is ahead of ledger time.
     let first = FakeNode::start(&ledger, [Reaction::Delay]).await;
     let second = FakeNode::start(&ledger, [Reaction::Refuse(Reason::RequestTooEarly)]).await;
     let client = impatient_client(&[&first.address, &second.address]);

@@ -10,8 +10,8 @@ const MAX_NUMBER_DIGITS: usize = 15;
 /// The texts by which databases export an empty cell.
 const NULLS: [&str; 6] = ["null", "\\N", "(null)", "<null>", "[null]", "none"];
 
-/// The content of a cell. It still has the markers of [`crate::workbook`], and the characters with which people protect
-/// a text from a spreadsheet.
+/// The content of a cell. It still has the markers of [`crate::workbook`], and the characters with which
+/// people protect a text from a spreadsheet.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RawCell<'a>(&'a str);
 
@@ -41,7 +41,8 @@ impl<'a> RawCell<'a> {
         self.0.starts_with(NUMBER_MARKER)
     }
 
-    /// True if a program has made a date, a floating-point number or an error of what was written. An id is lost then.
+    /// True if a program has made a date, a floating-point number or an error of what was written. An id is
+    /// lost then.
     pub fn is_mangled(self) -> bool {
         let text = self.half_width();
         let is_number =

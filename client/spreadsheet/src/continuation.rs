@@ -1,4 +1,5 @@
-//! Recognizes a sheet on which a table goes on without its headings. Programs that export many rows write such sheets.
+//! Recognizes a sheet on which a table goes on without its headings. Programs that export many rows write
+//! such sheets.
 
 use crate::cell::RawCell;
 use crate::header::{Header, csv_reader};
@@ -47,7 +48,8 @@ impl Shape {
     }
 }
 
-/// True if the sheet that begins with `other` has a row like those of the table, and no headings of its own above it.
+/// True if the sheet that begins with `other` has a row like those of the table, and no headings of its own
+/// above it.
 pub fn continues_table(table: &[u8], header: &Header, other: &[u8]) -> bool {
     let rows = |head| csv_reader(head, header.delimiter).into_records().map_while(Result::ok);
     let samples: Vec<StringRecord> = rows(table).skip(header.records).take(SAMPLE_ROWS).collect();

@@ -100,8 +100,8 @@ impl Header {
         Ok(())
     }
 
-    /// True for a row below the headings that has them in English, or that divides one of them into several columns, none
-    /// of which is needed.
+    /// True for a row below the headings that has them in English, or that divides one of them into several
+    /// columns, none of which is needed.
     fn is_continued_by(&self, row: &StringRecord, naming: &HeadingIndex) -> bool {
         let cells = filled_cells(row);
         let is_heading = |(position, text): &(usize, &str)| {
@@ -117,8 +117,8 @@ impl Header {
     }
 }
 
-/// Finds the sheet with the header, and returns its number. A hidden sheet does not count, because its owner does not
-/// see it.
+/// Finds the sheet with the header, and returns its number. A hidden sheet does not count, because its owner
+/// does not see it.
 pub fn find_sheet(workbook: &mut Workbook, kind: &Kind<'_>) -> Result<(usize, Header), String> {
     let mut closest = MissingColumns { found: 0, message: tr!("it is empty") };
     let mut found: Option<(usize, Header)> = None;

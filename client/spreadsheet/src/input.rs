@@ -7,7 +7,8 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The most bytes of a row. Without a limit, a quotation mark without its end would read a whole file into memory.
+/// The most bytes of a row. Without a limit, a quotation mark without its end would read a whole file into
+/// memory.
 pub(crate) const MAX_ROW_BYTES: u64 = 4 << 20;
 
 /// An open file. Each clone reads from a position of its own.

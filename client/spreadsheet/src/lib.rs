@@ -22,8 +22,9 @@
 //! # }
 //! ```
 //!
-//! A [`Kind`] declares a table, and [`TableReader`] reads its rows. [`text`] decodes characters and dates, and [`yuan`]
-//! parses and formats amounts. [`sheet`] writes csv, and [`xlsx_errors`] helps to write workbooks.
+//! A [`Kind`] declares a table, and [`TableReader`] reads its rows. [`text`] decodes characters and dates,
+//! and [`yuan`] parses and formats amounts. [`sheet`] writes csv, and [`xlsx_errors`] helps to write
+//! workbooks.
 
 // Every module uses `tr!`.
 #[macro_use]

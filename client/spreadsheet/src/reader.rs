@@ -1,7 +1,7 @@
 //! Reads the rows of a table. [`crate::values`] reads their cells.
 //!
-//! Columns are found by their headings, in any order. There may be titles above them, and notes and totals among the
-//! rows. The cells of a csv file may lie between commas, semicolons or tabs.
+//! Columns are found by their headings, in any order. There may be titles above them, and notes and totals
+//! among the rows. The cells of a csv file may lie between commas, semicolons or tabs.
 
 use crate::cell::RawCell;
 use crate::header::{Header, csv_reader, filled_cells};
@@ -32,8 +32,8 @@ pub struct TableReader {
 }
 
 impl TableReader {
-    /// Opens a table at its header: the first line with all needed columns. In a workbook, exactly one visible sheet
-    /// must have such a line.
+    /// Opens a table at its header: the first line with all needed columns. In a workbook, exactly one
+    /// visible sheet must have such a line.
     pub fn open(input: &Input, kind: &Kind<'_>) -> Result<TableReader, String> {
         let source = Source::open(input, kind)?;
         source.header.check_unique()?;
@@ -130,14 +130,15 @@ impl TableReader {
         self.skipped
     }
 
-    /// Moves to the next row that is not empty, a total, a note or a repetition of the headings. Returns false after the
-    /// last one.
+    /// Moves to the next row that is not empty, a total, a note or a repetition of the headings. Returns
+    /// false after the last one.
     pub fn advance(&mut self) -> Result<bool, String> {
         while self.read_record()? {
             self.check_quotes()?;
             if !self.has_key() {
                 let mut cells = filled_cells(&self.record);
-                // In a sheet, no stray comma can shift a cell. So cells to the right of the table are no part of it.
+                // In a sheet, no stray comma can shift a cell. So cells to the right of the table are no part
+                // of it.
                 cells.retain(|(position, _)| self.sheet().is_none() || *position < self.headings().len());
                 if cells.is_empty() {
                     continue;
@@ -242,8 +243,8 @@ impl TableReader {
         Ok(())
     }
 
-    /// Refuses a row that names another unit than yuan, in a table with amounts. `is_remark` is true for the positions of
-    /// titles and notes.
+    /// Refuses a row that names another unit than yuan, in a table with amounts. `is_remark` is true for the
+    /// positions of titles and notes.
     fn check_unit(&self, is_remark: impl Fn(usize) -> bool) -> Result<(), String> {
         if self.unit_positions.is_empty() {
             return Ok(());

@@ -108,8 +108,8 @@ fn has_note_label(cell: &str) -> bool {
         .is_some_and(|(label, _)| NOTE_LABELS.iter().any(|word| label.contains(word)))
 }
 
-/// The unit that a title, a heading or a note names, if it is not yuan. An amount such as `5万元` or a bound such as
-/// `万元以上` names no unit.
+/// The unit that a title, a heading or a note names, if it is not yuan. An amount such as `5万元` or a bound
+/// such as `万元以上` names no unit.
 pub fn non_yuan_unit(text: &str) -> Option<&'static str> {
     let original = to_half_width(text);
     let text = normalize(text).replace(['_', '-', '*'], "");
@@ -140,15 +140,15 @@ fn count_amounts(text: &str, unit: &str) -> usize {
     text.match_indices(unit).filter(|(offset, _)| is_amount(*offset)).count()
 }
 
-/// True if a text has one of these phrases, and not just as the beginning of a longer Chinese word. 单位 also means an
-/// employer, whose name may begin like a unit: `单位:万州区医院`.
+/// True if a text has one of these phrases, and not just as the beginning of a longer Chinese word. 单位 also
+/// means an employer, whose name may begin like a unit: `单位:万州区医院`.
 fn has_phrase(text: &str, phrases: &[&str]) -> bool {
     let continues = |phrase: &str, rest: &str| phrase.ends_with(is_chinese) && rest.starts_with(is_chinese);
     phrases.iter().any(|phrase| text.split(phrase).skip(1).any(|rest| !continues(phrase, rest)))
 }
 
-/// The unit that a cell of an ordinary row names, if it is not yuan. It is stricter than [`non_yuan_unit`], because the
-/// names of persons and employers may have the same characters.
+/// The unit that a cell of an ordinary row names, if it is not yuan. It is stricter than [`non_yuan_unit`],
+/// because the names of persons and employers may have the same characters.
 pub fn non_yuan_unit_in_cell(cell: &str) -> Option<&'static str> {
     if cell.contains("单位:") || cell.contains("单位：") {
         non_yuan_unit(cell)

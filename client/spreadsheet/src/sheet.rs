@@ -69,7 +69,8 @@ impl<W: Write> PlainCsvWriter<W> {
     }
 }
 
-/// Unwraps the I/O error in an error of the csv crate. Its own conversion would hide the kind, such as a full disk.
+/// Unwraps the I/O error in an error of the csv crate. Its own conversion would hide the kind, such as a full
+/// disk.
 fn csv_io_error(error: csv::Error) -> io::Error {
     if !error.is_io_error() {
         return io::Error::other(error);

@@ -1,7 +1,8 @@
-//! Helpers for tests of readers and writers. [`check_text`] and [`check_table`] save a sample input in the ways in which people, Windows and spreadsheets save it.
+//! Helpers for tests of readers and writers. [`check_text`] and [`check_table`] save a sample input in the
+//! ways in which people, Windows and spreadsheets save it.
 //!
-//! Each variant must give the same result, or an error that names the cause. `cargo test --workspace however --
-//! --nocapture` prints the counts of each input.
+//! Each variant must give the same result, or an error that names the cause. `cargo test --workspace
+//! however -- --nocapture` prints the counts of each input.
 
 use crate::text::parse_day;
 use encoding_rs::GB18030;

@@ -20,8 +20,8 @@ pub fn english_part(text: &str) -> String {
     english.trim().to_ascii_lowercase()
 }
 
-/// Parses a day as [`parse_day`] does, with a time and perhaps an offset: `2026/10/3 9:15`, `2026-10-03 01:15:00+00`,
-/// `20261003091500`.
+/// Parses a day as [`parse_day`] does, with a time and perhaps an offset: `2026/10/3 9:15`, `2026-10-03
+/// 01:15:00+00`, `20261003091500`.
 pub fn parse_time(text: &str) -> Option<Timestamp> {
     let text = text.trim();
     if text.len() == 14
@@ -38,8 +38,8 @@ pub fn parse_time(text: &str) -> Option<Timestamp> {
     offset.to_timestamp(pieces.date().to_datetime(pieces.time()?)).ok()
 }
 
-/// Parses a day that is written with the year first, and returns it as `2026-12-01`. Any other order is ambiguous, and
-/// is refused.
+/// Parses a day that is written with the year first, and returns it as `2026-12-01`. Any other order is
+/// ambiguous, and is refused.
 pub fn parse_day(text: &str) -> Option<String> {
     let text = to_half_width(text);
     // Spreadsheets add a time to each date.

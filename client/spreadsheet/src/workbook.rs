@@ -1,7 +1,7 @@
 //! Reads a sheet of a workbook as csv, so that all tables are read in one way.
 //!
-//! Control characters, which nobody can type, mark what csv cannot express: that a cell is a number, a date, or a part of
-//! merged cells.
+//! Control characters, which nobody can type, mark what csv cannot express: that a cell is a number, a date,
+//! or a part of merged cells.
 
 mod display;
 mod sheet_csv;

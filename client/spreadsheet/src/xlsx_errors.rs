@@ -1,5 +1,5 @@
-//! Turns the failures of rust_xlsxwriter into errors. It keeps the rows of a large sheet in a temporary file, and panics
-//! if it cannot write that file, for example on a full disk.
+//! Turns the failures of rust_xlsxwriter into errors. It keeps the rows of a large sheet in a temporary file,
+//! and panics if it cannot write that file, for example on a full disk.
 
 use program::CliError;
 use rust_xlsxwriter::XlsxError;
@@ -8,7 +8,8 @@ use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::path::Path;
 use zip::result::ZipError;
 
-/// Runs code that writes the workbook at `path`. An I/O error is returned as an error, even if it came as a panic.
+/// Runs code that writes the workbook at `path`. An I/O error is returned as an error, even if it came as a
+/// panic.
 pub fn catch_workbook_errors<T>(
     path: &Path,
     write: impl FnOnce() -> anyhow::Result<T>,

@@ -1,5 +1,5 @@
-//! Parses and formats amounts in yuan with two decimals. In code, an amount is a whole number of fen, which may be
-//! negative.
+//! Parses and formats amounts in yuan with two decimals. In code, an amount is a whole number of fen, which
+//! may be negative.
 
 use crate::text::to_half_width;
 

@@ -72,8 +72,8 @@ pub struct StatementData {
     pub closed: Option<ClosedMonth>,
     /// The obligations of the owner's areas, by payer, payee and use.
     pub obligations: Vec<Obligation>,
-    /// True if everything was read at one log index. Otherwise, the sums of an open month cannot be compared with its
-    /// movements.
+    /// True if everything was read at one log index. Otherwise, the sums of an open month cannot be compared
+    /// with its movements.
     pub is_consistent: bool,
     /// The province's total payable and receivable, as the ledger reports them.
     pub position: CrossBorder,
@@ -230,7 +230,8 @@ impl ClearingLine {
         self.amount - self.paid
     }
 
-    /// The part of an advance that has not gone back to the fund. Payments go there first (rule `fund-advance`).
+    /// The part of an advance that has not gone back to the fund. Payments go there first (rule
+    /// `fund-advance`).
     pub fn unreturned_advance(advanced: i128, paid: i128) -> i128 {
         (advanced - paid).max(0)
     }

@@ -61,7 +61,8 @@ impl Form {
         }
     }
 
-    /// The widths of the columns, in digits. Every amount must fit, because a spreadsheet prints `###` otherwise.
+    /// The widths of the columns, in digits. Every amount must fit, because a spreadsheet prints `###`
+    /// otherwise.
     pub fn widths(&self) -> Vec<u8> {
         let mut widths: Vec<u8> = self.sheet.columns.iter().map(|column| column.width).collect();
         for row in self.sheet.rows.iter().chain(&self.totals) {

@@ -1,4 +1,5 @@
-//! The monthly statement of a province or of an area: its payables and receivables, as a workbook and as csv files.
+//! The monthly statement of a province or of an area: its payables and receivables, as a workbook and as csv
+//! files.
 //!
 //! ```no_run
 //! use ledger::query::movements::Movement;
@@ -19,9 +20,10 @@
 //! }
 //! ```
 //!
-//! [`data`] has everything of limited size, and the movements are written one by one as they are read. [`summary`] and
-//! [`check`] build the small pages, and [`details`] builds the page of movements. No incomplete file ever appears.
-//! [`read`] gets all of it from the nodes. [`diff`] compares two statements, and [`marks`] reads what people have marked in a workbook.
+//! [`data`] has everything of limited size, and the movements are written one by one as they are read.
+//! [`summary`] and [`check`] build the small pages, and [`details`] builds the page of movements. No
+//! incomplete file ever appears. [`read`] gets all of it from the nodes. [`diff`] compares two statements,
+//! and [`marks`] reads what people have marked in a workbook.
 
 // Every module uses `tr!`.
 #[macro_use]
@@ -128,7 +130,8 @@ impl StatementWriter {
     /// Writes the other pages, and gives the files their final names.
     ///
     /// # Errors
-    /// A page cannot be written. Then no file has changed, except that some may already have their final names.
+    /// A page cannot be written. Then no file has changed, except that some may already have their final
+    /// names.
     pub fn finish(self) -> Result<Report, CliError> {
         let StatementWriter { dir, max_detail_rows, details, data, totals, payees } = self;
         let mut details = details.finish().map_err(|error| io_error("write", &dir, &error))?;
@@ -179,7 +182,8 @@ impl StatementWriter {
     }
 }
 
-/// Writes the payment order of a closed month as a workbook of its own, for the bank. Returns the name of its file.
+/// Writes the payment order of a closed month as a workbook of its own, for the bank. Returns the name of its
+/// file.
 pub fn write_payment_order(data: &StatementData, dir: &Path) -> Result<String, CliError> {
     let name = format!("{}-order.xlsx", data.file_stem());
     let path = dir.join(&name);

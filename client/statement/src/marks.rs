@@ -247,7 +247,8 @@ fn paid_amount(reader: &TableReader, mark: Mark, outstanding: i128) -> Result<i1
     }
 }
 
-/// A case number as the ledger keeps it. Keyboards have no `〔〕`, so people type other brackets around the year.
+/// A case number as the ledger keeps it. Keyboards have no `〔〕`, so people type other brackets around the
+/// year.
 fn case_number(typed: &str) -> Option<String> {
     let official = || {
         let text =

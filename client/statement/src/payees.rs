@@ -1,4 +1,5 @@
-//! The page of payees: what each area owes its institutions for a month, and the premiums that it has collected.
+//! The page of payees: what each area owes its institutions for a month, and the premiums that it has
+//! collected.
 
 use crate::data::{Span, StatementData};
 use crate::forms::Form;

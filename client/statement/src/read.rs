@@ -62,7 +62,8 @@ fn invalid(cause: impl Display) -> BuildError {
     BuildError::Invalid(cause.to_string())
 }
 
-/// Writes the statement of a province or of an area for a month to a folder. It blocks its thread while it writes.
+/// Writes the statement of a province or of an area for a month to a folder. It blocks its thread while it
+/// writes.
 pub async fn build(
     client: &Client,
     month: Month,
@@ -323,8 +324,8 @@ impl MonthReader {
         Ok(CrossBorder { payable: fen(&position.owes)?, receivable: fen(&position.is_owed)? })
     }
 
-    /// The cluster's id, and a digest of the state. It is the digest at the last read index if the node still has it, or
-    /// else the newest one. An area gets none.
+    /// The cluster's id, and a digest of the state. It is the digest at the last read index if the node still
+    /// has it, or else the newest one. An area gets none.
     async fn origin(&self) -> Result<Origin, BuildError> {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         if self.owner.area.is_some() {

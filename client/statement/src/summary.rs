@@ -37,7 +37,8 @@ pub struct Side {
 const USES: usize = Use::ALL.len();
 
 impl AreaPair {
-    /// True if both areas belong to the province whose statement it is. The statement of an area has no such pair.
+    /// True if both areas belong to the province whose statement it is. The statement of an area has no such
+    /// pair.
     pub fn is_inside(&self) -> bool {
         self.inside
     }
@@ -113,7 +114,8 @@ pub fn pairs(data: &StatementData) -> Vec<AreaPair> {
         let outgoing_sum: i128 = outgoing.iter().sum();
         let incoming_sum: i128 = incoming.iter().sum();
 
-        // If refunds exceed payments over all uses, the amount is owed in the opposite direction, as in the ledger's close.
+        // If refunds exceed payments over all uses, the amount is owed in the opposite direction, as in the
+        // ledger's close.
         let payable = outgoing_sum.max(0) + (-incoming_sum).max(0);
         let receivable = incoming_sum.max(0) + (-outgoing_sum).max(0);
         pairs.push(AreaPair {
@@ -268,7 +270,8 @@ fn due_cells(pairs: &[&AreaPair], counting: Counting, closed: bool) -> Vec<Cell>
     cells
 }
 
-/// The payable, the receivable and the net amount, and then how much of each direction is advanced, paid and outstanding.
+/// The payable, the receivable and the net amount, and then how much of each direction is advanced, paid and
+/// outstanding.
 fn amount_cells(pairs: &[&AreaPair], counting: Counting, closed: bool) -> Vec<Cell> {
     let payable = total(pairs, counting, Direction::Payable, |side| side.amount);
     let receivable = total(pairs, counting, Direction::Receivable, |side| side.amount);

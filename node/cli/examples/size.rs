@@ -9,8 +9,8 @@
 //! size aid ADDRESS PERSONS RATE SECONDS       the same, with aid
 //! ```
 //!
-//! 95 % of the payments are those of a tenth of the persons, who are scattered among the others. Their own accounts pay, except
-//! in the payments "with aid".
+//! 95 % of the payments are those of a tenth of the persons, who are scattered among the others. Their own
+//! accounts pay, except in the payments "with aid".
 
 use anyhow::{Context, Result, bail, ensure};
 use client::{Client, Insurance, Outcome, Prepared, v1};

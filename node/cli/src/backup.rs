@@ -2,9 +2,11 @@
 //!
 //! * `service` is `gongji backup run`, which a timer starts every minute. `schedule` decides what is due.
 //! * `save` takes a backup, and `archive` fetches log entries. `nodes` chooses the node for both.
-//! * `integrity` finds damaged files, `verify` restores a backup as a test, and `prune` deletes outdated files.
+//! * `integrity` finds damaged files, `verify` restores a backup as a test, and `prune` deletes outdated
+//!   files.
 //! * `tested` is `gongji backup test`, which another timer starts every hour.
-//! * `choice` picks the files for a restore. [`node::offline::backup`] explains the folder, and restores from it.
+//! * `choice` picks the files for a restore. [`node::offline::backup`] explains the folder, and restores from
+//!   it.
 
 mod archive;
 mod choice;

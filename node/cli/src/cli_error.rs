@@ -1,5 +1,5 @@
-//! Converts the errors of the node's libraries to errors for the user. [`CliError`] itself is shared with the bridge, which
-//! does not know these libraries, so the conversions are functions.
+//! Converts the errors of the node's libraries to errors for the user. [`CliError`] itself is shared with the
+//! bridge, which does not know these libraries, so the conversions are functions.
 
 pub use crate::fault::{OfflineError, from_fault};
 pub use node::wire::json::nearest;

@@ -2,8 +2,8 @@
 //!
 //! A setting can come from four places. A flag of the command wins over an environment variable, then comes
 //! the settings file, and then the default. [`keys`] lists all settings, and `file` reads the settings file.
-//! [`Config`] combines the four places and remembers the origin of each value. [`memory`] fits the node's memory to
-//! the machine.
+//! [`Config`] combines the four places and remembers the origin of each value. [`memory`] fits the node's
+//! memory to the machine.
 
 mod file;
 pub mod keys;
@@ -132,8 +132,8 @@ impl Config {
         Ok(config)
     }
 
-    /// Lets a node id win over a province and an incarnation of a lower priority. This way, a replacement can be started
-    /// with the old settings file.
+    /// Lets a node id win over a province and an incarnation of a lower priority. This way, a replacement can
+    /// be started with the old settings file.
     fn drop_overridden_id_parts(&mut self) {
         let Some(priority) = self.get("node").map(|id| id.origin.priority()) else { return };
         self.values.retain(|name, value| {
@@ -141,7 +141,8 @@ impl Config {
         });
     }
 
-    /// Moves `monitor.listen` to `listen.console`, which is the same setting, unless that one has a higher priority.
+    /// Moves `monitor.listen` to `listen.console`, which is the same setting, unless that one has a higher
+    /// priority.
     fn merge_monitor_address(&mut self) -> Result<(), CliError> {
         let Some(monitor) = self.values.remove("monitor.listen") else { return Ok(()) };
         match monitor.origin.priority().cmp(&self.values["listen.console"].origin.priority()) {
@@ -283,7 +284,8 @@ impl Config {
         value::duration(self.text(name)).unwrap_or_default()
     }
 
-    /// The election timeout. Its default grows with the heartbeat, so that settings with only a long heartbeat stay valid.
+    /// The election timeout. Its default grows with the heartbeat, so that settings with only a long
+    /// heartbeat stay valid.
     pub fn election(&self) -> Duration {
         let election = self.duration("raft.election");
         if self.values["raft.election"].origin != ValueOrigin::Default {

@@ -272,7 +272,8 @@ async fn has_no_cluster(node: &Connection) -> bool {
     matches!(info, Ok(Ok(info)) if info.get_ref().cluster.is_empty())
 }
 
-/// Asks the nodes that are starting for their status. They answer no other call. None if there is no such node.
+/// Asks the nodes that are starting for their status. They answer no other call. None if there is no such
+/// node.
 pub async fn starting_nodes_status(nodes: &Nodes) -> Option<v1::StatusResponse> {
     let keyring = nodes.keyring().ok()?;
     let ask = async |address: &String| {
@@ -384,8 +385,8 @@ step_error(address, tr!("HTTP/2 handshake"), &error, next)
 })
 }
 
-/// Makes a first call. A connection alone proves little: the system also accepts connections for a process that hangs,
-/// and a node with too many connections closes new ones. Any response shows that the node works.
+/// Makes a first call. A connection alone proves little: the system also accepts connections for a process
+/// that hangs, and a node with too many connections closes new ones. Any response shows that the node works.
 async fn check_health(address: &str, channel: &Channel) -> Result<(), CliError> {
     let mut health = HealthClient::new(channel.clone());
     let response =

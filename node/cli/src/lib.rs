@@ -91,7 +91,8 @@ fn report(error: &anyhow::Error) -> u8 {
         eprintln!("{error}");
         return error.exit;
     }
-    // Only writing the output fails with a bare I/O error. Network errors come as a `CliError` that names the address.
+    // Only writing the output fails with a bare I/O error. Network errors come as a `CliError` that names the
+    // address.
     if let Some(cause) = error.downcast_ref::<io::Error>()
         && matches!(cause.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::StorageFull)
     {

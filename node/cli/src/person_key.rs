@@ -38,7 +38,8 @@ impl KeyArgs {
 /// The flag of the commands that create ids.
 #[derive(Debug, clap::Args)]
 pub struct InvalidNumberArgs {
-    /// Also take numbers that cannot be identity cards, such as those with a wrong check digit; for known exceptions
+    /// Also take numbers that cannot be identity cards, such as those with a wrong check digit; for known
+    /// exceptions
     #[arg(long)]
     allow_odd_numbers: bool,
 }

@@ -1,4 +1,5 @@
-//! The causes of errors that an operator can fix. Each has a hint, and the exit code of a process that ends because of it.
+//! The causes of errors that an operator can fix. Each has a hint, and the exit code of a process that ends
+//! because of it.
 //!
 //! Faults, warnings and the program take these from here, so that the same cause always has the same hint.
 
@@ -9,7 +10,8 @@ use std::path::Path;
 /// The cause of an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cause {
-    /// The next step for the operator. `{place}` stands for the file or folder, and `{parent}` for the folder that it is in.
+    /// The next step for the operator. `{place}` stands for the file or folder, and `{parent}` for the folder
+    /// that it is in.
     pub hint: &'static str,
     /// The exit code.
     pub exit_code: u8,
@@ -30,7 +32,8 @@ causes! {
     NO_INODES = 10 "df -i {place}: no more files fit on this disk; delete some, then start the program again"
     /// The file system is mounted read-only. Linux does this after an error of the disk.
     READ_ONLY = 10 "the disk can only be read, as after an error: dmesg | tail; mount it for writing, then start the node again"
-    /// The file system can be written, but this process sees it read-only, as a service does outside of its folders.
+    /// The file system can be written, but this process sees it read-only, as a service does outside of its
+    /// folders.
     READ_ONLY_VIEW = 10 "the disk is sound, but this process may only read {parent}: the service writes only below /var/lib/gongji, unless ReadWritePaths= names the data directory (systemctl edit gongji)"
     /// The user lacks the permission. Often, root has created the file.
     PERMISSION_DENIED = 10 "ls -ld {place}; the service's user must own its folder, and all files in it: sudo chown -R USER FOLDER"
@@ -99,7 +102,8 @@ fn is_read_only_view(path: &Path) -> bool {
     std::fs::read_to_string("/proc/self/mountinfo").is_ok_and(|mounts| is_read_only_view_in(&mounts, &path))
 }
 
-/// Looks a path up in the text of `mountinfo`. A line has the options of the mount, and ends with those of its file system.
+/// Looks a path up in the text of `mountinfo`. A line has the options of the mount, and ends with those of
+/// its file system.
 fn is_read_only_view_in(mounts: &str, path: &Path) -> bool {
     const MOUNT_POINT_FIELD: usize = 4;
     let is_read_only = |options: &str| options.split(',').any(|option| option == "ro");
@@ -113,7 +117,8 @@ fn is_read_only_view_in(mounts: &str, path: &Path) -> bool {
     mounts_above.max_by_key(|(depth, _)| *depth).is_some_and(|(_, is_view)| is_view)
 }
 
-/// The fraction of a disk's inodes that is free. None if its file system has no fixed number, or does not report it.
+/// The fraction of a disk's inodes that is free. None if its file system has no fixed number, or does not
+/// report it.
 pub fn free_inodes(path: &Path) -> Option<f64> {
     // The file itself may not exist.
     let disk = path.ancestors().find_map(|path| rustix::fs::statvfs(path).ok())?;
@@ -124,7 +129,8 @@ pub fn free_inodes(path: &Path) -> Option<f64> {
 mod tests {
     use super::*;
 
-    /// Errors are provoked where that needs no privileges and no other machine. The others are built from their numbers.
+    /// Errors are provoked where that needs no privileges and no other machine. The others are built from
+    /// their numbers.
     #[test]
     fn the_system_gives_the_causes_that_are_listed() {
         let folder = tempfile::tempdir().expect("a folder");

@@ -103,7 +103,8 @@ pub fn sync_log(
     done: SyncCallback,
 ) -> io::Result<()> {
     let Some(machine) = current() else {
-        // The log's own thread removes the files, so `remove` is dropped, with everything that it has captured.
+        // The log's own thread removes the files, so `remove` is dropped, with everything that it has
+        // captured.
         drop(remove);
         return write(Some(done));
     };

@@ -82,7 +82,8 @@ pub enum Fault {
         /// The first replaced entry.
         index: u64,
     },
-    /// A rule has panicked. The node must not go on without the entry, because a corrected program would decide it.
+    /// A rule has panicked. The node must not go on without the entry, because a corrected program would
+    /// decide it.
     #[error("log entry {index} has met a bug in this version ({panic}); next: {}", self.hint())]
     Panicked {
         /// The entry.

@@ -7,8 +7,8 @@
 //! A simulated machine has no threads, so blocking work is done at once. The machine is set while one of its
 //! tasks is polled: see [`enter`]. Other modules cannot tell on which kind of machine they run.
 //!
-//! [`clock`] has the time of day. A [`fault`] is an error that stops the node, [`cause`] has the operator's hint for
-//! each kind of error, and [`fatal`] collects the faults of all tasks.
+//! [`clock`] has the time of day. A [`fault`] is an error that stops the node, [`cause`] has the operator's
+//! hint for each kind of error, and [`fatal`] collects the faults of all tasks.
 
 pub mod cause;
 pub mod clock;

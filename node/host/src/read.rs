@@ -89,7 +89,8 @@ pub fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     read(path, 0..u64::MAX, || std::fs::read(path))
 }
 
-/// True if bytes of a file in this folder are lost. This explains the error of a library that reads its files by itself.
+/// True if bytes of a file in this folder are lost. This explains the error of a library that reads its files
+/// by itself.
 pub fn has_unreadable_file(folder: &Path) -> bool {
     files_below(folder).any(|path| {
         let copied = FileReader::open(&path, 0).and_then(|mut file| io::copy(&mut file, &mut io::sink()));
@@ -139,7 +140,8 @@ pub(crate) fn read_from_disk(path: &Path, offset: u64) -> io::Result<()> {
         return check_simulated(path, offset..offset + 1);
     }
     let file = File::open(path)?;
-    // Only clean pages can be dropped. A file system that is read-only has no others, and may refuse the sync.
+    // Only clean pages can be dropped. A file system that is read-only has no others, and may refuse the
+    // sync.
     file.sync_data().ok();
     fadvise(&file, 0, None, Advice::DontNeed)?;
     file.read_exact_at(&mut [0], offset)

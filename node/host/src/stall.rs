@@ -1,7 +1,7 @@
 //! Keeps the runtime's threads free while a disk hangs.
 //!
-//! The runtime has few threads. If all of them waited for a read, or for a lock whose holder waits for one, the node would
-//! answer nothing. So a thread that may wait long first hands its other tasks to a new thread.
+//! The runtime has few threads. If all of them waited for a read, or for a lock whose holder waits for one,
+//! the node would answer nothing. So a thread that may wait long first hands its other tasks to a new thread.
 
 use parking_lot::{RwLockReadGuard, RwLockWriteGuard};
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -85,7 +85,8 @@ impl<T: Send + 'static> Worker<T> {
 
 /// Gives this thread the lowest priority, for work that can wait.
 pub fn lower_priority() {
-    // Linux sets the priority of a thread, not of the process. A failure is harmless: the work only competes with other threads.
+    // Linux sets the priority of a thread, not of the process. A failure is harmless: the work only competes
+    // with other threads.
     if current().is_none()
         && let Err(error) =
             rustix::process::setpriority_process(Some(rustix::thread::gettid()), LOWEST_PRIORITY)

@@ -55,8 +55,7 @@ pub fn apply_with_senders(
     answers
 }
 
-/// Returns the outcome that a transaction would have now (预结算). Nothing changes, and nothing is
-/// remembered.
+/// Returns the outcome that a transaction would have now (预结算). Nothing changes, and nothing is remembered.
 pub fn dry_run(state: &mut State, at: At, transaction: &Transaction) -> Outcome {
     state.dry_run(at, |state| decide(state, transaction).outcome)
 }
@@ -161,7 +160,8 @@ fn apply_rule(state: &mut State, transaction: &Transaction) -> RuleResult {
     let mut events = payload.decide(state, caller)?;
     crate::rules::debt::follow(state, caller, &transaction.call, &events);
     if state.rule_level() >= level::ID_REPLACEMENT {
-        // Events name a person by the current id, even if the request has a former one (rule `correction-id`).
+        // Events name a person by the current id, even if the request has a former one (rule
+        // `correction-id`).
         let current_id = |id| state.find_person(id).map_or(id, |person| state.current_id(person));
         events.iter_mut().for_each(|event| event.map_persons(current_id));
     }

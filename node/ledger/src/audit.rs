@@ -8,9 +8,8 @@
 //! ```
 //!
 //! Rules keep sums in records, because adding up all payments for each decision would take too long. A
-//! relation knows how much of its quota was used, and an obligation how much an area owes. If a rule
-//! forgets to update such a sum, nothing fails at once: money is just wrong from then on. The audit finds
-//! this.
+//! relation knows how much of its quota was used, and an obligation how much an area owes. If a rule forgets
+//! to update such a sum, nothing fails at once: money is just wrong from then on. The audit finds this.
 //!
 //! It trusts no sum. It reads all payments, holds and refunds, adds up everything again, and compares:
 //!
@@ -24,9 +23,8 @@
 //! memory. The audit keeps a few sums for each person, relation and payment on a [`Worksheet`], which may be
 //! a file. So it needs little memory for a ledger of any size.
 //!
-//! [`Invariant`] lists everything that is checked, with fixed numbers. A violation becomes a
-//! [`Finding`], which names the record. The audit changes nothing, and it does not stop at the first
-//! finding.
+//! [`Invariant`] lists everything that is checked, with fixed numbers. A violation becomes a [`Finding`],
+//! which names the record. The audit changes nothing, and it does not stop at the first finding.
 //!
 //! Operators start it with `gongji audit`, for a running node or for the files
 //! of a stopped one. The tests run it after random transactions.

@@ -41,14 +41,15 @@ pub const UNCONDITIONAL_DIRECT_UNDO: u16 = 3;
 /// An undone refund of direct aid counts against the limit of the month of its payment (rule `direct-month`).
 pub const DIRECT_LIMIT_BY_PAYMENT_MONTH: u16 = 3;
 
-/// An expired hold blocks no transfer, move or enrolment, because these release it first (rule `hold-blocks-moves`).
+/// An expired hold blocks no transfer, move or enrolment, because these release it first (rule
+/// `hold-blocks-moves`).
 pub const EXPIRED_HOLDS_RELEASED_FIRST: u16 = 3;
 
 /// Direct aid continues while the donor's insurance is stopped or in arrears (rule `direct-aid`).
 pub const DIRECT_AID_WHILE_STOPPED: u16 = 3;
 
-/// A payment names a donor of direct aid who has reached a limit (rule `payment-reasons`). The records of payments and
-/// holds keep the skipped relations.
+/// A payment names a donor of direct aid who has reached a limit (rule `payment-reasons`). The records of
+/// payments and holds keep the skipped relations.
 pub const SKIPPED_DONORS: u16 = 3;
 
 /// Quota of the first wallet can be imported while the areas are closed (rule `quota-first-wallet`).
@@ -65,7 +66,8 @@ pub const PAGED_CHECKPOINTS: u16 = 4;
 
 // Level 5.
 
-/// Credits and debits can be booked under a reference, which counts once (rules `account-credit` and `account-debit`).
+/// Credits and debits can be booked under a reference, which counts once (rules `account-credit` and
+/// `account-debit`).
 pub const BOOKINGS: u16 = 5;
 
 /// A province's accounts can be externally held, and it can fund quotas and applications from its book (rules
@@ -82,7 +84,8 @@ pub const MOVE_HISTORY: u16 = 5;
 /// A person can get a new id, and events name the current one (rule `correction-id`).
 pub const ID_REPLACEMENT: u16 = 5;
 
-/// A death has a day, the own account pays the last bills, and a false death can be revoked (rule `death-last-bills`).
+/// A death has a day, the own account pays the last bills, and a false death can be revoked (rule
+/// `death-last-bills`).
 pub const DEATH_DATES: u16 = 5;
 
 /// The payee's agency can recover a payment (rule `correction-recovery`).
@@ -99,12 +102,13 @@ pub const SUSPENSION_BLOCKS_MONEY: u16 = 5;
 /// A termination records its reason, which a payout for emigration checks (rule `account-payout`).
 pub const TERMINATION_REASONS: u16 = 5;
 
-/// An institution can move or get a successor, and areas can merge (rules `area-merger`, `institution-move` and
-/// `institution-successor`).
+/// An institution can move or get a successor, and areas can merge (rules `area-merger`, `institution-move`
+/// and `institution-successor`).
 pub const REORGANISATIONS: u16 = 5;
 
 /// Payouts, payments of clearing lines, payments into a fund and imported quota can be corrected by an
-/// opposite entry (rules `correction-payout`, `correction-import`, `correction-clearing` and `correction-fund`).
+/// opposite entry (rules `correction-payout`, `correction-import`, `correction-clearing` and
+/// `correction-fund`).
 pub const CORRECTIONS: u16 = 5;
 
 /// A donor who cannot set a quota can neither begin a relation nor raise a limit of direct aid (rules
@@ -155,8 +159,8 @@ pub const PROVISIONAL_ENROLMENT: u16 = 6;
 /// The refusal of a new relation says which party is unknown (rule `relation-enrolment`).
 pub const UNKNOWN_PARTY_HINTS: u16 = 6;
 
-/// A donor pays a relative's premium from the own quota, and the insuring agency pays one at its counter (rule
-/// `premium-payers`).
+/// A donor pays a relative's premium from the own quota, and the insuring agency pays one at its counter
+/// (rule `premium-payers`).
 pub const PREMIUMS_FOR_RELATIVES: u16 = 6;
 
 /// A person reverses a premium only while the insured could refund it (rule `premium-refund`).
@@ -170,13 +174,15 @@ pub const LEFT_ACCOUNTS: u16 = 6;
 /// `institution-succession-end`).
 pub const SUCCESSIONS_END: u16 = 6;
 
-/// An agency can take back any unused quota, and not only that of the first wallet (rule `correction-import`).
+/// An agency can take back any unused quota, and not only that of the first wallet (rule
+/// `correction-import`).
 pub const QUOTA_RECALLS: u16 = 6;
 
 /// The request to recall the payment of a clearing line can be withdrawn (rule `correction-clearing`).
 pub const RECALL_WITHDRAWALS: u16 = 6;
 
-/// A new registration corrects a kind that contradicts the institution's code (rule `institution-registration`).
+/// A new registration corrects a kind that contradicts the institution's code (rule
+/// `institution-registration`).
 pub const KIND_CORRECTIONS: u16 = 6;
 
 /// A recall leaves enough in a prepayment fund for the province's debts, and usage counts against its balance
@@ -201,7 +207,8 @@ pub const RETENTION: u16 = 6;
 /// A refund that went to the balance of a transfer can be undone from there (rule `reversal-of-refund`).
 pub const UNDO_IN_TRANSIT: u16 = 6;
 
-/// A wrong id can be freed, and a join can be undone (rules `correction-wrong-id` and `correction-wrong-join`).
+/// A wrong id can be freed, and a join can be undone (rules `correction-wrong-id` and
+/// `correction-wrong-join`).
 pub const ID_CORRECTIONS: u16 = 6;
 
 /// A join never ends an insurance that is in force (rule `correction-join`).
@@ -222,15 +229,15 @@ pub const RELEASE_TOUCHES_DONOR: u16 = 6;
 
 // Level 7.
 
-/// One table says who may replace a person's insurance, and money in the old area prevents no enrolment (rules
-/// `person-insurer` and `person-one-insurance`).
+/// One table says who may replace a person's insurance, and money in the old area prevents no enrolment
+/// (rules `person-insurer` and `person-one-insurance`).
 pub const INSURER_TABLE: u16 = 7;
 
 /// A frozen insurance is not terminated (rule `person-termination`).
 pub const FREEZE_BLOCKS_TERMINATION: u16 = 7;
 
-/// The transfer of an account that was left behind does not affect the aid that its owner receives, and its failure
-/// allows no payout (rule `transfer-left-account`).
+/// The transfer of an account that was left behind does not affect the aid that its owner receives, and its
+/// failure allows no payout (rule `transfer-left-account`).
 pub const ACCOUNT_TRANSFER_KEEPS_AID: u16 = 7;
 
 /// A donor pays a premium in full or not at all (rule `premium-payers`).
@@ -258,8 +265,8 @@ pub const BILL_REVISIONS: u16 = 8;
 /// The app pays no premium while the insurance is provisional (rule `premium-bill`).
 pub const PREMIUM_NEEDS_INSURER: u16 = 8;
 
-/// Money that is recovered from an institution returns to the donor's balance, and the institution can no longer cancel or
-/// raise that bill (rule `correction-recovery`).
+/// Money that is recovered from an institution returns to the donor's balance, and the institution can no
+/// longer cancel or raise that bill (rule `correction-recovery`).
 pub const RECOVERIES_STAND: u16 = 8;
 
 /// An insurance of higher rank replaces one of lower rank, a gap between jobs ends no relation, and the
@@ -273,7 +280,8 @@ pub const ONLY_KEEPERS_GIVE: u16 = 8;
 /// Staff cannot claim that a book has frozen money (rule `outside-staff`).
 pub const STAFF_DO_NOT_FUND: u16 = 8;
 
-/// A merged area keeps its office, and a merger that would stop aid is refused (rules `area-merger` and `area-office`).
+/// A merged area keeps its office, and a merger that would stop aid is refused (rules `area-merger` and
+/// `area-office`).
 pub const MERGERS_KEEP_OFFICES: u16 = 8;
 
 /// The ledger notes the time of each office's last export (rule `person-export`).
@@ -294,11 +302,12 @@ pub const KEEPING_IS_CHOSEN: u16 = 9;
 /// The ledger knows the fingerprints of the pseudonymisation keys (rule `person-key`).
 pub const PERSON_KEYS: u16 = 9;
 
-/// The ledger knows which provinces have caught up after a restore, and which bills it has lost (rules `restore-catch-up` and
-/// `restore-lost-bill`).
+/// The ledger knows which provinces have caught up after a restore, and which bills it has lost (rules
+/// `restore-catch-up` and `restore-lost-bill`).
 pub const CATCH_UP: u16 = 9;
 
-/// The ledger knows the file of each export, and refuses one that a newer export has replaced (rule `person-export`).
+/// The ledger knows the file of each export, and refuses one that a newer export has replaced (rule
+/// `person-export`).
 pub const EXPORT_DIGESTS: u16 = 9;
 
 /// The ledger notes the time at which a person's areas change, so that a load can tell an outdated row.
@@ -321,7 +330,8 @@ pub const RELEASE_NAMES_RETAINED: u16 = 9;
 /// `premium-app` and `premium-bill`).
 pub const TARIFFS_BIND: u16 = 9;
 
-/// A gap between jobs keeps the relations of beneficiaries too, and lasts three months (rule `person-between-jobs`).
+/// A gap between jobs keeps the relations of beneficiaries too, and lasts three months (rule
+/// `person-between-jobs`).
 pub const GAPS_KEEP_RELATIONS: u16 = 9;
 
 /// A new job in the same province is a move (rule `move-new-job`).
@@ -362,8 +372,8 @@ pub const REVISION_REASONS: u16 = 10;
 /// The end of a relation notes how much of its quota returns late (rule `quota-money`).
 pub const RELATION_MONEY: u16 = 10;
 
-/// Programs report that they have repeated their work after a restore, and gateways that sums agree (rules `restore-programs`
-/// and `restore-sums`).
+/// Programs report that they have repeated their work after a restore, and gateways that sums agree (rules
+/// `restore-programs` and `restore-sums`).
 pub const CHECKLISTS: u16 = 10;
 
 /// A cancellation that becomes unanswered again does not reserve money that was spent in the meantime (rule

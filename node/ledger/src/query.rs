@@ -1,10 +1,10 @@
 //! Queries of the state. Each is a pure function of it, so any node can answer.
 //!
-//! [`clearing`] says what areas owe each other for a month, and [`movements`] lists the payments
-//! and refunds behind that. [`reconcile`] lists a day's payments at an institution, [`statistics`]
-//! makes the published report. [`relations`], [`bills`], [`history`] and [`sources`] are about one person. [`accounts`]
-//! lists those of an area, [`book`] says what a province's own book must show, and [`feed`] whom an event
-//! concerns. [`bill`] says what became of a bill, and [`catch_up`] what a restored ledger may still lack.
+//! [`clearing`] says what areas owe each other for a month, and [`movements`] lists the payments and refunds
+//! behind that. [`reconcile`] lists a day's payments at an institution, [`statistics`] makes the published
+//! report. [`relations`], [`bills`], [`history`] and [`sources`] are about one person. [`accounts`] lists
+//! those of an area, [`book`] says what a province's own book must show, and [`feed`] whom an event concerns.
+//! [`bill`] says what became of a bill, and [`catch_up`] what a restored ledger may still lack.
 //!
 //! Long lists come in pages, so that a query does not keep the state locked for long. The caller
 //! passes the end of one page to get the next:

@@ -246,8 +246,7 @@ macro_rules! transaction_types {
     ($($name:ident in $file:ident,)*) => {
         $(pub use $file::$name;)*
 
-        /// A request with its parameters. The log stores the number of the variant, so new
-        /// ones come last.
+        /// A request with its parameters. The log stores the number of the variant, so new ones come last.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         #[allow(missing_docs)]
         pub enum Call { $($name($name),)* }

@@ -172,8 +172,7 @@ pub struct State {
     pub ledger: Option<LedgerRecord>,
     /// Facts that are needed after ledger time was set back.
     pub past: TimeSetBackRecord,
-    /// The parameters by effective date. If two have the same date, the later
-    /// one in the list counts.
+    /// The parameters by effective date. If two have the same date, the later one in the list counts.
     pub policies: Vec<(Stamp, Policy)>,
     /// Ledger time of the current entry.
     pub now: Stamp,
@@ -185,8 +184,7 @@ pub struct State {
     pub position: Position,
     /// The request id of the current transaction.
     pub request: RequestId,
-    /// The hash of all changes since genesis. It is the same on every node at
-    /// the same index.
+    /// The hash of all changes since genesis. It is the same on every node at the same index.
     pub digest: [u8; 32],
     /// The parameters in force.
     pub policy: Policy,
@@ -417,8 +415,7 @@ impl State {
     }
 }
 
-/// The last parameters that were effective at this moment, or the first ones if there were none
-/// yet.
+/// The last parameters that were effective at this moment, or the first ones if there were none yet.
 pub(crate) fn policy_at(policies: &[(Stamp, Policy)], at: Stamp) -> Policy {
     let first = || policies.first().map(|(_, policy)| *policy);
     in_force(policies, at).or_else(first).unwrap_or_default()

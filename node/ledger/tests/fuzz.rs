@@ -93,7 +93,8 @@ fn fuzz_events() {
     fuzz::run(&format("event", "--test ledger fuzz::fuzz_events", samples), round_trip::<Event>);
 }
 
-/// An empty slot among the remembered answers is stored as one byte, so a part of zeros has very many records.
+/// An empty slot among the remembered answers is stored as one byte, so a part of zeros has very many
+/// records.
 #[test]
 fn a_part_with_more_records_than_a_chunk_is_refused() {
     // The first part of the table of remembered requests.

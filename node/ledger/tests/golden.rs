@@ -109,8 +109,9 @@ fn named(value: &(impl std::fmt::Debug + Serialize)) -> (String, Vec<u8>) {
     (name_of(value), encode(value))
 }
 
-/// Encoded records with the fields that were added after a release, each named after its field. The other samples have
-/// none of these fields. Such fields of verbs and events need no entry here, because `full` sets them.
+/// Encoded records with the fields that were added after a release, each named after its field. The other
+/// samples have none of these fields. Such fields of verbs and events need no entry here, because `full` sets
+/// them.
 fn later_fields() -> Vec<(String, Vec<u8>)> {
     let skipped = Some([Skipped { relation: RELATION, reason: Refusal::BelowFloor }].into());
     let state = state();
@@ -160,7 +161,8 @@ fn later_fields() -> Vec<(String, Vec<u8>)> {
     .collect()
 }
 
-/// Encoded records with the later fields for provinces' own books, and for persons whom a binding has enrolled.
+/// Encoded records with the later fields for provinces' own books, and for persons whom a binding has
+/// enrolled.
 fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let (_, person) = state.persons.iter().next().expect("a person");
     let with = |life| encode(&PersonRecord { life: Some(Box::new(life)), ..person.clone() });

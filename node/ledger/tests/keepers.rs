@@ -1,5 +1,6 @@
-//! Two laws about who moves an account's money (rules `rights-keeper` and `outside-staff`). They compare the real state before
-//! and after each transaction of random histories, and do not ask the model. What no single step can do, no sequence can.
+//! Two laws about who moves an account's money (rules `rights-keeper` and `outside-staff`). They compare the
+//! real state before and after each transaction of random histories, and do not ask the model. What no single
+//! step can do, no sequence can.
 //!
 //! `LAWS_TRANSACTIONS` sets the size, and `LAWS_SEED` the first world.
 
@@ -52,7 +53,8 @@ fn trespass(
 ) -> Option<&'static str> {
     let is_donor =
         |relation| state.relations.get(relation).is_some_and(|record| state.owner(record.donor) == owner);
-    // Money may leave if it was given before, if it was refunded by mistake, or to return to the keeper's own book.
+    // Money may leave if it was given before, if it was refunded by mistake, or to return to the keeper's own
+    // book.
     let allowed = events.iter().map(|event| match event {
         Event::Settled { legs, .. } => {
             legs.iter().filter(|leg| is_donor(leg.relation)).map(|leg| leg.amount.get()).sum()

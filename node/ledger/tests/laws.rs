@@ -2,9 +2,9 @@
 //!
 //! All answers and records must be the same, and the state must pass the audit. Accounts that are kept
 //! outside must keep their invariant (`checker/outside.rs`), and their books must follow from the feed
-//! (`checker/books.rs`). A history with a difference is shrunk, and the failure
-//! prints the command that replays it. `LAWS_SEED` chooses the histories, or else `GONGJI_TEST_SEED`. `LAWS_CASES` sets
-//! their number, and `LAWS_UNSHORTENED` reports a long history at once.
+//! (`checker/books.rs`). A history with a difference is shrunk, and the failure prints the command that
+//! replays it. `LAWS_SEED` chooses the histories, or else `GONGJI_TEST_SEED`. `LAWS_CASES` sets their number,
+//! and `LAWS_UNSHORTENED` reports a long history at once.
 //!
 //! `long` uses a simple random generator, which is many times faster. `LAWS_TRANSACTIONS` sets its size:
 //! `LAWS_TRANSACTIONS=300000 cargo test --workspace --test ledger laws::long -- --nocapture`.
@@ -112,8 +112,8 @@ impl Drop for Replay {
     }
 }
 
-/// Checks that the generator reaches everything. The seed is fixed, because others may miss a rare refusal in so few
-/// transactions.
+/// Checks that the generator reaches everything. The seed is fixed, because others may miss a rare refusal in
+/// so few transactions.
 #[test]
 fn every_transaction_type_and_every_refusal_happens() {
     let mut coverage = play_worlds(SEED, 60_000);
@@ -183,7 +183,8 @@ fn retained_money_is_there_for_its_undoing() {
     }
 }
 
-/// `LAWS_TRANSACTIONS` sets the number of transactions at level 10. Every fourth world begins at level 9, and does not count.
+/// `LAWS_TRANSACTIONS` sets the number of transactions at level 10. Every fourth world begins at level 9, and
+/// does not count.
 #[test]
 fn the_laws_of_money_hold_from_level_9_on() {
     let mut coverage = Coverage::new();
@@ -288,8 +289,7 @@ fn the_same_log_gives_the_same_state() {
 fn how_transactions_are_batched_changes_no_balance() {
     over_histories("how_transactions_are_batched_changes_no_balance", 150, |start, steps| {
         let checker = played(start, &steps)?;
-        // The same transactions come in an entry each, so ids that contain a position are
-        // changed.
+        // The same transactions come in an entry each, so ids that contain a position are changed.
         let mut moved: BTreeMap<Position, Position> = BTreeMap::new();
         let mut alone = State::new();
         let mut answers = checker.answers.iter();

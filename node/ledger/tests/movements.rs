@@ -189,8 +189,7 @@ fn movements_add_up_to_the_obligations_of_every_month() {
         for number in 0..220 {
             let lines = random_commands(&mut rng, &stage, number);
             for line in lines {
-                // A refused step has no record, so later steps that refer to it are
-                // refused as well.
+                // A refused step has no record, so later steps that refer to it are refused as well.
                 if stage.run(&[&line]).is_err() {
                     break;
                 }

@@ -8,8 +8,7 @@ use ledger::query::reconcile::{
 };
 use ledger::{Area, Day, Institution, PaymentId, Position, RefundId};
 
-/// Two days with payments at a hospital and a pharmacy of Zhengzhou, and one at a hospital
-/// elsewhere.
+/// Two days with payments at a hospital and a pharmacy of Zhengzhou, and one at a hospital elsewhere.
 fn two_days() -> (Stage, Day) {
     let mut stage = Stage::new();
     let commands = "world

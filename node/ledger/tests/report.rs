@@ -1,9 +1,8 @@
 //! Reproduces the published report of January to October 2024. About 28,000 payments go through the
 //! ledger. The report over them, scaled up, must round to every published figure.
 //!
-//! The published figures do not show how uses, scopes, months and provinces are combined. The
-//! tables below are one possible way. They contain only the provinces that are named in the
-//! rankings.
+//! The published figures do not show how uses, scopes, months and provinces are combined. The tables below
+//! are one possible way. They contain only the provinces that are named in the rankings.
 
 use ledger::command::{
     Credential, CredentialKind, Expiry, InstitutionKind, Insurance, Kinship, KinshipScope, Premium, Spend,
@@ -215,8 +214,7 @@ fn payment(province: u8, role: u8, usage: usize, amount: u64, october: bool) -> 
     (Caller::Institution(institution), Call::Settle(Settle(spend)))
 }
 
-/// The payments of some months, with these totals by scope and use, spread over provinces and
-/// months.
+/// The payments of some months, with these totals by scope and use, spread over provinces and months.
 fn payments(counts: [u64; 2], amounts: Amounts, factor: u64, october: bool) -> Vec<(Caller, Call)> {
     let mut calls = Vec::new();
     for role in [0, 1] {

@@ -1,5 +1,4 @@
-//! Payments, refunds and undone refunds change the tallies, and the report adds them up and rounds
-//! them.
+//! Payments, refunds and undone refunds change the tallies, and the report adds them up and rounds them.
 
 use crate::stage::Stage;
 use ledger::query::statistics::{Figure, Hundredths, ReportLine, report};

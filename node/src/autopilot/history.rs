@@ -1,6 +1,7 @@
 //! The leader's observations: for how long each member has been absent or sound.
 //!
-//! Only time that this leader has watched counts. So a history begins with each term, and again after a gap in its samples.
+//! Only time that this leader has watched counts. So a history begins with each term, and again after a gap
+//! in its samples.
 
 use crate::health::fitness;
 use crate::raft::consensus::MAX_CAUGHT_UP_LAG;
@@ -101,7 +102,8 @@ pub(crate) struct History {
 }
 
 impl History {
-    /// Adds a sample to the history so far, or begins a new one. `led_ago` is the time since this node last lost the lead.
+    /// Adds a sample to the history so far, or begins a new one. `led_ago` is the time since this node last
+    /// lost the lead.
     pub fn after(
         earlier: Option<History>,
         now: Instant,
@@ -121,7 +123,8 @@ impl History {
             let report = reports.get(&node).and_then(|report| report.status.as_ref());
             let condition = Condition::of(node, &status, reports);
             let started_at = report.and_then(|report| report.started_at);
-            // A node that has restarted between two samples is not steady. One that restarts all the time stays absent.
+            // A node that has restarted between two samples is not steady. One that restarts all the time
+            // stays absent.
             let continues = |streak: &&Streak| {
                 streak.condition == condition
                     && (condition == Condition::Absent || streak.started_at == started_at)

@@ -1,4 +1,5 @@
-//! Plays the autopilot in a model of a cluster, second by second, and checks each action against what really happened.
+//! Plays the autopilot in a model of a cluster, second by second, and checks each action against what really
+//! happened.
 
 use super::decision::Decision;
 use super::*;
@@ -150,7 +151,8 @@ impl Model {
         self.members_changed = self.second;
     }
 
-    /// The number of voters that may still fail. During a change, both the old and the new ones need a majority.
+    /// The number of voters that may still fail. During a change, both the old and the new ones need a
+    /// majority.
     fn spare(&self) -> i64 {
         let spare = |voters: &BTreeSet<NodeId>| {
             let up = voters.iter().filter(|voter| self.health[*voter].counts_for_quorum()).count();

@@ -17,7 +17,8 @@ pub(crate) const ACTIVITY_SECONDS: u64 = 120;
 const PROVINCE_SECONDS: u64 = 30;
 /// The window for flows of mutual aid between provinces, in seconds.
 const FLOW_SECONDS: u64 = 60;
-/// The maximum number of payments that are counted under one lock of the ledger, which keeps entries from being applied.
+/// The maximum number of payments that are counted under one lock of the ledger, which keeps entries from
+/// being applied.
 const PAYMENTS_PER_LOCK: usize = 10_000;
 
 /// The payments of the last two minutes, as far as they were counted.

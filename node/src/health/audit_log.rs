@@ -1,12 +1,12 @@
-//! The audit log of a node: everything that operators did with it, and the results. It also records which reader
-//! has accessed whose records.
+//! The audit log of a node: everything that operators did with it, and the results. It also records which
+//! reader has accessed whose records.
 //!
 //! The data directory has a file for each day, `trail/2026-12-21.jsonl`, with one JSON object per
 //! line. Each line has the hash of the line before it, even across days. So a line that was
 //! changed, removed or inserted breaks the chain, and `gongji trail` finds the place.
 //!
-//! The node signs the last line from time to time, so that a chain that was written anew or cut off is noticed,
-//! too: see `signed_end`.
+//! The node signs the last line from time to time, so that a chain that was written anew or cut off is
+//! noticed, too: see `signed_end`.
 
 mod looks;
 mod signed_end;

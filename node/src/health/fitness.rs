@@ -1,8 +1,8 @@
 //! The health check: a node's verdict on its own fitness, and the number of voters that may still fail.
 //!
-//! `gongji status`, `/readyz`, the console and the metrics all follow from this file. The verdict goes by stalls: work
-//! that is pending and makes no progress for five seconds. `tasks::progress` takes the samples. Nothing here waits for
-//! the state or for a disk.
+//! `gongji status`, `/readyz`, the console and the metrics all follow from this file. The verdict goes by
+//! stalls: work that is pending and makes no progress for five seconds. `tasks::progress` takes the samples.
+//! Nothing here waits for the state or for a disk.
 
 use host::NodeId;
 use parking_lot::Mutex;
@@ -14,8 +14,8 @@ use tokio::time::Instant;
 
 /// The interval of the samples.
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
-/// The number of samples without progress after which work is stalled. Samples are counted instead of time, because a
-/// process that was paused has observed nothing.
+/// The number of samples without progress after which work is stalled. Samples are counted instead of time,
+/// because a process that was paused has observed nothing.
 const STALL_SAMPLES: u32 = 10;
 /// The election timeouts without a leader after which a node is cut off.
 pub(crate) const CUT_OFF_ELECTION_TIMEOUTS: u32 = 5;
@@ -183,8 +183,8 @@ pub(crate) fn with_leader_view(own: Fitness, is_left_behind: bool) -> Fitness {
     if counts_as_fit(own) && is_left_behind { Fitness::LeftBehind } else { own }
 }
 
-/// Counts the voters that may still fail. `responses` has the verdicts on the nodes that respond. The count is negative
-/// if, and only if, payments have stopped.
+/// Counts the voters that may still fail. `responses` has the verdicts on the nodes that respond. The count
+/// is negative if, and only if, payments have stopped.
 pub(crate) fn margin(
     voters: &BTreeSet<NodeId>,
     responses: &BTreeMap<NodeId, Fitness>,
@@ -198,7 +198,8 @@ pub(crate) fn margin(
     let spare = match leader.and_then(|leader| responses.get(&leader)) {
         _ if reachable < needed => reachable - needed,
         None => spare,
-        // Such a leader still commits: unfit voters may store its entries, and a majority need not include its own disk.
+        // Such a leader still commits: unfit voters may store its entries, and a majority need not include
+        // its own disk.
         Some(Fitness::Unspecified | Fitness::Fit | Fitness::DiskHangs) => spare.max(0),
         Some(_) => spare.min(-1),
     };

@@ -2,8 +2,8 @@
 //!
 //! [`LimitedRoutes`] wraps the gRPC services of a port. It checks that the client's certificate permits the
 //! method, and records administrative calls. It refuses a call as overload if the client has too many open,
-//! or if partly received messages use up their memory budget. It also refuses a large answer to a query while the
-//! budget for answers has no room.
+//! or if partly received messages use up their memory budget. It also refuses a large answer to a query while
+//! the budget for answers has no room.
 
 use super::budget::GroupQueues;
 use super::unread::{ResponseBudgets, SMALL_BYTES, is_submission};

@@ -1,4 +1,5 @@
-//! Fair-share budgets and rate limits, so that no client and no group of clients can overload a node for all others.
+//! Fair-share budgets and rate limits, so that no client and no group of clients can overload a node for all
+//! others.
 
 use super::{ConnectionInfo, Group};
 use client::trust;
@@ -99,9 +100,9 @@ enum BudgetOwner {
 
 /// A limited resource: connections, calls, undecided transactions, or bytes of messages and answers.
 ///
-/// A client and its group together may use as much as is still left for all others. So a group gets at most half,
-/// and one of its clients a third, and capacity always remains for the other groups. A client without a group gets at
-/// most half. One connection may use a quarter.
+/// A client and its group together may use as much as is still left for all others. So a group gets at most
+/// half, and one of its clients a third, and capacity always remains for the other groups. A client without a
+/// group gets at most half. One connection may use a quarter.
 #[derive(Clone, Debug)]
 pub(crate) struct Budget {
     capacity: usize,
@@ -192,7 +193,8 @@ impl Permit {
         self.units
     }
 
-    /// Returns the units, and reserves them for another origin. Returns none if that one already uses too much.
+    /// Returns the units, and reserves them for another origin. Returns none if that one already uses too
+    /// much.
     pub(super) fn transfer(self, origin: Origin) -> Option<Permit> {
         let budget = self.budget.clone();
         let units = self.units;

@@ -21,7 +21,8 @@ impl Group {
     /// The number of groups.
     pub(crate) const COUNT: usize = Group::Operators as usize + 1;
 
-    /// The group of a certificate with these names. Nodes belong to none, because they have a port to themselves.
+    /// The group of a certificate with these names. Nodes belong to none, because they have a port to
+    /// themselves.
     pub(crate) fn of(names: &[Name]) -> Option<Group> {
         let group_of = |name: &Name| match name {
             Name::Institution(_) => Some(Group::Institutions),

@@ -30,7 +30,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 const SEND_BUFFER_BYTES: usize = 128 << 10;
 
 /// Serves requests until `stop`, and then drains those in flight. `window_bytes` is the flow-control window
-/// of an HTTP/2 connection. One call gets half of it. `budgets` pay for unread responses. Other nodes need none.
+/// of an HTTP/2 connection. One call gets half of it. `budgets` pay for unread responses. Other nodes need
+/// none.
 ///
 /// tonic's own server cannot do this. It ends an HTTP/1.1 connection after 30 seconds without a request. If
 /// it accepts HTTP/1.1, it also waits for the first bytes of an HTTP/2 client. But our clients wait for the

@@ -23,16 +23,16 @@
 //!
 //! # Fair shares
 //!
-//! Everything that clients can use up is taken from a `Budget`: connections, calls and memory. Clients come in
-//! groups, such as the institutions or the provinces. A group may take as much as is still left for all others. So
-//! it gets at most half, the next one half of the rest, and capacity always remains for another:
+//! Everything that clients can use up is taken from a `Budget`: connections, calls and memory. Clients come
+//! in groups, such as the institutions or the provinces. A group may take as much as is still left for all
+//! others. So it gets at most half, the next one half of the rest, and capacity always remains for another:
 //!
 //! ```text
 //! budget of 16    first group: at most 8    second: at most 4    third: at most 2 …
 //! ```
 //!
-//! Within a group, the same holds for each client. Clients are distinguished by their certificates, or by their
-//! addresses until the handshake has ended, and if the node was started without certificates.
+//! Within a group, the same holds for each client. Clients are distinguished by their certificates, or by
+//! their addresses until the handshake has ended, and if the node was started without certificates.
 //!
 //! # Where to read on
 //!
@@ -40,7 +40,8 @@
 //! * `admission` has `LimitedRoutes`, `tls` the handshake, and `connection` the accepted stream.
 //! * `log_throttle` limits repeated log lines, without hiding any client that was refused.
 //! * `sessions` has the browsers that have signed in.
-//! * `http` serves the connections, which speak HTTP/1.1 or HTTP/2. `unread` counts what they have not written.
+//! * `http` serves the connections, which speak HTTP/1.1 or HTTP/2. `unread` counts what they have not
+//!   written.
 //! * [`crate::trust::identity`] has the table of the methods that each kind of holder may call.
 
 mod admission;
@@ -236,8 +237,8 @@ impl Acceptor {
         tracing::warn!(whom = self.port_name, from = %origin.address, "too many connections: new ones are closed");
     }
 
-    /// Charges a connection to its certificate instead of its address. Closes it if the holder or its group has too
-    /// many.
+    /// Charges a connection to its certificate instead of its address. Closes it if the holder or its group
+    /// has too many.
     fn charge_to_certificate(&mut self, connection: Connection) -> Option<Connection> {
         let ConnectionInfo { origin, identity: Identity::Named(_) } = connection.info else {
             return Some(connection);

@@ -14,8 +14,8 @@ use tokio::net::TcpSocket;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::either::Either;
 
-/// The kernel's send buffer for a connection of an institution. It would grow to megabytes for each of thousands of
-/// connections that are not read.
+/// The kernel's send buffer for a connection of an institution. It would grow to megabytes for each of
+/// thousands of connections that are not read.
 const INSTITUTION_SEND_BUFFER_BYTES: u32 = 64 << 10;
 
 /// The result of a successful TLS handshake.

@@ -1,11 +1,12 @@
 //! Accounts for the responses that a connection has not written yet.
 //!
-//! HTTP/1.1 and HTTP/2 keep the frames of a response until the client reads them, also after the call has ended. So
-//! each frame carries a permit for its bytes, which returns when the frame is dropped. A frame exists before it is
-//! counted, and so is never refused. It makes the budget refuse the next long answer instead.
+//! HTTP/1.1 and HTTP/2 keep the frames of a response until the client reads them, also after the call has
+//! ended. So each frame carries a permit for its bytes, which returns when the frame is dropped. A frame
+//! exists before it is counted, and so is never refused. It makes the budget refuse the next long answer
+//! instead.
 //!
-//! Only closing a connection frees its frames. That happens if one of them stays unread for [`UNREAD_TIMEOUT`], or if
-//! the client's group has overdrawn its share.
+//! Only closing a connection frees its frames. That happens if one of them stays unread for
+//! [`UNREAD_TIMEOUT`], or if the client's group has overdrawn its share.
 
 use super::{Budget, Origin, Permit};
 use bytes::Bytes;
@@ -16,8 +17,8 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
-/// The time after which a connection with an unread frame is closed. A long answer ends earlier, with an error that
-/// its client can still read.
+/// The time after which a connection with an unread frame is closed. A long answer ends earlier, with an
+/// error that its client can still read.
 const UNREAD_TIMEOUT: Duration = Duration::from_secs(300);
 /// A response of up to this size is never refused, and a connection may always have this much unread.
 pub(super) const SMALL_BYTES: usize = 32 << 10;

@@ -30,8 +30,9 @@ pub(crate) struct Anchor {
 pub(crate) enum Verifier {
     /// They must lead to this root.
     Tree(Anchor),
-    /// Only their checksums can be verified now. Either they are older than the restore with which the tree begins, or
-    /// too few voters know the hashes of the gap. Then the notary checks and signs them later, like those of the log.
+    /// Only their checksums can be verified now. Either they are older than the restore with which the tree
+    /// begins, or too few voters know the hashes of the gap. Then the notary checks and signs them later,
+    /// like those of the log.
     Checksums,
 }
 
@@ -63,8 +64,8 @@ impl Notary {
         self.is_stuck().then_some(Verifier::Checksums)
     }
 
-    /// Verifies a page that begins at the log index `first`, and writes its hashes into the tree. Returns false if it does
-    /// not lead to the anchor.
+    /// Verifies a page that begins at the log index `first`, and writes its hashes into the tree. Returns
+    /// false if it does not lead to the anchor.
     pub(crate) async fn accept_page(
         self: &Arc<Self>,
         first: u64,

@@ -217,7 +217,8 @@ impl Notary {
         self.first_index.get().is_some_and(|first| index < *first)
     }
 
-    /// The position of a log entry in the tree. None before the tree is opened, and for an entry that precedes it.
+    /// The position of a log entry in the tree. None before the tree is opened, and for an entry that
+    /// precedes it.
     pub(crate) fn leaf_position(&self, index: u64) -> Option<u64> {
         index.checked_sub(*self.first_index.get()?)
     }

@@ -6,8 +6,8 @@
 //! tree/2    one hash for each 256 hashes of tree/1, and so on
 //! ```
 //!
-//! Files only grow. A node that got its state as a snapshot lacks old leaves until its journal is backfilled. Its files
-//! have a hole there, which takes no space, and reads as zeros.
+//! Files only grow. A node that got its state as a snapshot lacks old leaves until its journal is backfilled.
+//! Its files have a hole there, which takes no space, and reads as zeros.
 
 use client::proof::tree::{self, Subtrees, TreeHash};
 use std::fs::File;

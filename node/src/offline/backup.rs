@@ -30,10 +30,10 @@
 //! cluster. Two things keep it apart from the lost one:
 //!
 //! * It has a new id, so that no old node joins it by accident. The id names the [`Restore`].
-//! * Its log begins at a much higher index. Log indexes are part of the ids of payments and relations.
-//!   The lost cluster may have used more of them than we know, and so may another cluster that was
-//!   restored from the same backup. The index is ten times the time in milliseconds, which no cluster
-//!   reaches by writing entries. After a restore on a clock that was ahead, whole days are added to that time.
+//! * Its log begins at a much higher index. Log indexes are part of the ids of payments and relations. The
+//!   lost cluster may have used more of them than we know, and so may another cluster that was restored from
+//!   the same backup. The index is ten times the time in milliseconds, which no cluster reaches by writing
+//!   entries. After a restore on a clock that was ahead, whole days are added to that time.
 //!
 //! The cluster's id is stored last. Before that, no node starts in the directory.
 //!
@@ -89,7 +89,8 @@ pub struct Founder {
     pub used_index: u64,
     /// True if the operator has checked this machine's clock, although the old log is ahead of it.
     pub is_clock_right: bool,
-    /// For a recovery: the last log index that the backups have of each cluster. None if there are no backups.
+    /// For a recovery: the last log index that the backups have of each cluster. None if there are no
+    /// backups.
     pub archived: Option<BTreeMap<String, u64>>,
 }
 
@@ -102,7 +103,8 @@ pub struct NewCluster {
     pub index: u64,
     /// The ledger time of the state.
     pub ledger_time: Stamp,
-    /// The time after which decisions are missing, by the old cluster's clocks. Ledger time may have been ahead of them.
+    /// The time after which decisions are missing, by the old cluster's clocks. Ledger time may have been
+    /// ahead of them.
     pub complete_until: Stamp,
     /// The state's digest, in hexadecimal.
     pub digest: String,
@@ -308,8 +310,7 @@ impl BackupFolder {
     }
 }
 
-/// Rebuilds the state by a plan in an empty folder. Fails if a file is damaged, or cannot be read or
-/// written.
+/// Rebuilds the state by a plan in an empty folder. Fails if a file is damaged, or cannot be read or written.
 pub fn rebuild(plan: &RestorePlan, dir: &Path) -> Result<State, Fault> {
     let BackupHead { term, node, index, .. } = restore_backup(&plan.path, dir)?;
     let state = State::open(dir, StateSettings::offline())?;

@@ -1,7 +1,8 @@
 //! Gives a node of a lost cluster an empty data directory in the cluster that a restore has made.
 //!
-//! The node keeps its id and its certificate. The two clusters still never mix: the new directory has an id of its own, and is bound
-//! to the new cluster before the node first starts. So it refuses every message of the old one.
+//! The node keeps its id and its certificate. The two clusters still never mix: the new directory has an id
+//! of its own, and is bound to the new cluster before the node first starts. So it refuses every message of
+//! the old one.
 
 use super::data_dir::{DataDir, Expected};
 use crate::raft::{Member, NodeId, load_members};
@@ -52,8 +53,8 @@ impl FormerDirectory {
     }
 }
 
-/// Creates an empty directory for a member of a cluster. It keeps the revocation lists of the `former` one, because the restore
-/// may have lost the latest.
+/// Creates an empty directory for a member of a cluster. It keeps the revocation lists of the `former` one,
+/// because the restore may have lost the latest.
 pub fn create_member(
     path: &Path,
     node: NodeId,

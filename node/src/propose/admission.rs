@@ -1,8 +1,8 @@
 //! Admission control: sheds load that cannot be decided in time, with `OVERLOADED`.
 //!
-//! A [`Lane`] admits as many transactions as it has lately decided in [`TARGET_QUEUE_DELAY`], so nothing that is
-//! admitted waits until its caller gives up. The log has only one order, so a payment still waits for the bulk entries
-//! in flight. They are short for that reason: see [`AdmissionControl::max_entry_len`].
+//! A [`Lane`] admits as many transactions as it has lately decided in [`TARGET_QUEUE_DELAY`], so nothing that
+//! is admitted waits until its caller gives up. The log has only one order, so a payment still waits for the
+//! bulk entries in flight. They are short for that reason: see [`AdmissionControl::max_entry_len`].
 
 use super::BATCH_MAX;
 use super::lanes::Lane;
@@ -25,8 +25,8 @@ const MAX_LIMIT: usize = 128 << 10;
 const BULK_ENTRY_LEN_WITH_PAYMENTS: usize = 256;
 /// The maximum number of transactions of a bulk entry at other times.
 const BULK_ENTRY_LEN_WITHOUT_PAYMENTS: usize = 2_048;
-/// A bulk entry may have this many transactions for each millisecond of base latency, if that is more than the lengths
-/// above. So the round trips of a full message add up to about an eighth of a second.
+/// A bulk entry may have this many transactions for each millisecond of base latency, if that is more than
+/// the lengths above. So the round trips of a full message add up to about an eighth of a second.
 const BULK_TRANSACTIONS_PER_MS: u128 = 64;
 /// The maximum number of transactions of other short messages that share the queue of payments.
 const MAX_SHORT_IN_PAYMENT_QUEUE: usize = BULK_ENTRY_LEN_WITH_PAYMENTS;
@@ -113,8 +113,8 @@ pub(crate) struct Admission {
 }
 
 impl Admission {
-    /// The lane in whose queue a leader puts the message. A few short messages go with the payments, because entries of
-    /// their own would each cost a sync and a round of messages between nodes.
+    /// The lane in whose queue a leader puts the message. A few short messages go with the payments, because
+    /// entries of their own would each cost a sync and a round of messages between nodes.
     pub(super) fn queue(&self) -> Lane {
         if self.lane == Lane::Short && self.in_flight <= MAX_SHORT_IN_PAYMENT_QUEUE {
             Lane::Payment
@@ -183,7 +183,8 @@ mod tests {
         admission.record_decided();
     }
 
-    /// Offers messages of 1000 without end to a node that needs this long for each. Returns the last one's wait.
+    /// Offers messages of 1000 without end to a node that needs this long for each. Returns the last one's
+    /// wait.
     async fn wait_under_overload(control: &AdmissionControl, each: Duration) -> Duration {
         let mut queue = VecDeque::new();
         let mut waited = Duration::ZERO;

@@ -1,6 +1,7 @@
 //! Priority lanes, which let a payment pass a bulk load.
 //!
-//! Each message belongs to one of three [`Lane`]s, and each lane has its own queue, admission limit and log entries.
+//! Each message belongs to one of three [`Lane`]s, and each lane has its own queue, admission limit and log
+//! entries.
 
 use ledger::Transaction;
 use proto::counted::SHORT_MAX;
@@ -22,7 +23,8 @@ impl Lane {
 
     /// The lane of a message.
     ///
-    /// The sender's certificate cannot decide this, because a province uses one for payments and for bulk loads.
+    /// The sender's certificate cannot decide this, because a province uses one for payments and for bulk
+    /// loads.
     pub(super) fn of(transactions: &[Transaction]) -> Lane {
         if transactions.len() > SHORT_MAX { Lane::Bulk } else { Lane::of_short_messages(transactions) }
     }

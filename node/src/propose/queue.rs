@@ -11,12 +11,13 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
-/// The number of a lane's entries that may always be in flight. Measured with 256 callers on two cores: 29.2, 31.1, 29.7
-/// and 29.2 thousand transactions a second with 1, 2, 4 and 8.
+/// The number of a lane's entries that may always be in flight. Measured with 256 callers on two cores: 29.2,
+/// 31.1, 29.7 and 29.2 thousand transactions a second with 1, 2, 4 and 8.
 const BASE_ENTRIES_IN_FLIGHT: usize = 2;
 /// The maximum number of bytes of transactions in one log entry, roughly.
 const MAX_GROUP_BYTES: usize = 512 << 10;
-/// The maximum number of submissions that may wait. Further ones are refused with [`ProposeError::Overloaded`].
+/// The maximum number of submissions that may wait. Further ones are refused with
+/// [`ProposeError::Overloaded`].
 const MAX_QUEUED_SUBMISSIONS: usize = 16_384;
 /// The maximum number of KiB of transactions that may wait.
 const MAX_QUEUED_KIB: usize = 64 << 10;
@@ -179,8 +180,9 @@ impl Batcher {
     /// Waits for a submission, and adds what else is in the queue, up to `max_len` transactions.
     /// Returns none when the node stops.
     ///
-    /// Forwarded submissions share no group with those of this node's clients. A leader gets the two kinds mixed, so a
-    /// group skips the other kind, which makes the next group. Otherwise, each change of kind would cost a round trip.
+    /// Forwarded submissions share no group with those of this node's clients. A leader gets the two kinds
+    /// mixed, so a group skips the other kind, which makes the next group. Otherwise, each change of kind
+    /// would cost a round trip.
     async fn next_group(&mut self, max_len: impl Fn() -> usize) -> Option<Group> {
         let first = match self.take_waiting() {
             Some(submission) => submission,
@@ -225,8 +227,8 @@ mod tests {
     use ledger::rules::Tick;
     use ledger::{Caller, Stamp};
 
-    /// Queues submissions, each given as `(submitter, number of transactions)`, and returns the resulting groups. The
-    /// callers whose numbers are in `abandoned` have given up.
+    /// Queues submissions, each given as `(submitter, number of transactions)`, and returns the resulting
+    /// groups. The callers whose numbers are in `abandoned` have given up.
     async fn groups(waiting: &[(Submitter, usize)], abandoned: &[usize]) -> Vec<(Submitter, Vec<usize>)> {
         let mut callers = Vec::new();
         let (queue, mut batcher) = Queue::new(Lane::Bulk);

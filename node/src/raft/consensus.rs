@@ -97,7 +97,8 @@ impl RaftSettings {
             // `compaction` purges the log, because openraft would not wait for nodes that need it.
             max_in_snapshot_log_to_keep: u64::MAX,
             enable_pre_vote: Some(true),
-            // Only `election` starts elections. openraft's timer would interrupt one that waits for slow disks.
+            // Only `election` starts elections. openraft's timer would interrupt one that waits for slow
+            // disks.
             enable_elect: false,
             // CheckQuorum: a leader without a quorum pauses its heartbeats, so that its followers can elect
             // another. The pause must cover the lease and the longest election timeout.
@@ -237,15 +238,16 @@ impl Consensus {
         self.election_timeout * 2
     }
 
-    /// Asks a peer for its short status, with its term, clock and last applied entry. Returns none if the call fails.
+    /// Asks a peer for its short status, with its term, clock and last applied entry. Returns none if the
+    /// call fails.
     async fn peer_status(&self, node: NodeId, member: &Member) -> Option<proto::v1::NodeStatusResponse> {
         let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
         let request = self.short_status_request(node, member);
         Some(client.node_status(request).await.ok()?.into_inner())
     }
 
-    /// The request for a peer's short status. A `digest_index` of 0 asks for the newest digest, so the one in the
-    /// response is the peer's last applied entry.
+    /// The request for a peer's short status. A `digest_index` of 0 asks for the newest digest, so the one in
+    /// the response is the peer's last applied entry.
     fn short_status_request(&self, node: NodeId, member: &Member) -> proto::v1::NodeStatusRequest {
         let header = Some(self.pool.header(node, member));
         proto::v1::NodeStatusRequest { header, digest_index: 0, digest_only: true }
@@ -410,7 +412,8 @@ impl Consensus {
         self.raft.trigger().snapshot().await.map_err(|fatal| stopped(&fatal))
     }
 
-    /// Waits until consensus stops by itself, and returns the reason. Logs the events of the cluster meanwhile.
+    /// Waits until consensus stops by itself, and returns the reason. Logs the events of the cluster
+    /// meanwhile.
     pub async fn failed(&self) -> Fault {
         let mut receiver = self.raft.metrics();
         let unresponsive_after = self.election_timeout * UNRESPONSIVE_ELECTION_TIMEOUTS;

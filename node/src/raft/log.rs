@@ -78,12 +78,13 @@ impl LogSettings {
     fn to_raft_log(self, dir: &Path) -> raft_log::Config {
         let mut config = raft_log::Config::new(dir.display());
 
-        // The cache must hold the whole open file, because raft-log 0.4.6 reads entries from closed files only. It
-        // decides by the log id which entries are in a closed file. After entries of a newer term were truncated,
-        // their replacements have lower ids. It would look for them in the wrong files, and the node could not start.
+        // The cache must hold the whole open file, because raft-log 0.4.6 reads entries from closed files
+        // only. It decides by the log id which entries are in a closed file. After entries of a newer term
+        // were truncated, their replacements have lower ids. It would look for them in the wrong files, and
+        // the node could not start.
         //
-        // Two cases are not covered: an entry that is larger than `chunk_bytes`, and an open file that was begun
-        // with a larger `chunk_bytes`.
+        // Two cases are not covered: an entry that is larger than `chunk_bytes`, and an open file that was
+        // begun with a larger `chunk_bytes`.
         let max_file_bytes = self.chunk_bytes + self.chunk_bytes.min(codec::MAX_VALUE_BYTES);
         config.log_cache_capacity = Some(self.cache_bytes.max(max_file_bytes));
         config.log_cache_max_items = Some(MAX_RECORDS);
@@ -93,8 +94,8 @@ impl LogSettings {
 
         // Entries leave the cache only after they were written, so no more than this may wait to be written.
         config.wal.flush_queue_max_bytes = Some(self.chunk_bytes);
-        // The proposer has batched the transactions already, and another wait would delay every commit. Without
-        // the wait, raft-log gives each append a sync of its own.
+        // The proposer has batched the transactions already, and another wait would delay every commit.
+        // Without the wait, raft-log gives each append a sync of its own.
         config.wal.flush_batch_wait = Some(Duration::ZERO);
         config
     }
@@ -185,8 +186,8 @@ impl LogStore {
         })
     }
 
-    /// Creates the log of a restored cluster, which continues after an entry that is only in the state. Fails if
-    /// the log cannot be written.
+    /// Creates the log of a restored cluster, which continues after an entry that is only in the state. Fails
+    /// if the log cannot be written.
     pub fn create_after(
         dir: &Path,
         node: NodeId,
@@ -232,8 +233,8 @@ impl LogStore {
         }
     }
 
-    /// Passes on the result of a read, and records an error as this log's fault. An error stops consensus, and
-    /// damage is repaired at the next start.
+    /// Passes on the result of a read, and records an error as this log's fault. An error stops consensus,
+    /// and damage is repaired at the next start.
     fn record_read_error<T>(&self, read: io::Result<T>) -> io::Result<T> {
         read.inspect_err(|e| {
             let copy = match e.raw_os_error() {
@@ -444,8 +445,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             let mut log = self.log.write();
             let stored = log.log_state().vote().map(|stored| stored.0);
             log.save_vote(StoredVote(vote))?;
-            // openraft stores a vote again, as committed, once its candidate has won. That is no new promise, so it can
-            // wait for the sync of the leader's first entry. A sync here would use up the new leader's lease.
+            // openraft stores a vote again, as committed, once its candidate has won. That is no new promise,
+            // so it can wait for the sync of the leader's first entry. A sync here would use up the new
+            // leader's lease.
             if stored == Some(VoteBytes { committed: false, ..vote }) {
                 return Ok(());
             }

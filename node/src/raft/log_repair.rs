@@ -312,6 +312,7 @@ impl<'a> LogRepair<'a> {
 struct Failures {
     /// The peers that have not answered.
     silent: BTreeSet<NodeId>,
-    /// The index up to which a peer has purged its log, if that includes a missing entry that this node has not applied.
+    /// The index up to which a peer has purged its log, if that includes a missing entry that this node has
+    /// not applied.
     purged: Option<u64>,
 }

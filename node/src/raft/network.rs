@@ -1,8 +1,8 @@
 //! Sends openraft's messages to the peers over gRPC: replication, heartbeats, votes and snapshots.
 //!
-//! Entries go through one long stream for each follower (`entry_stream`), under flow control (`flow_control`).
-//! Heartbeats, votes and leadership transfers are single calls on another connection, so that they never wait
-//! behind entries. Snapshots have a third connection (`snapshot`).
+//! Entries go through one long stream for each follower (`entry_stream`), under flow control
+//! (`flow_control`). Heartbeats, votes and leadership transfers are single calls on another connection, so
+//! that they never wait behind entries. Snapshots have a third connection (`snapshot`).
 
 mod entry_stream;
 mod flow_control;
@@ -40,8 +40,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
-/// The timeout for a vote, unless the election timeout is longer. The voter waits for two syncs before it responds,
-/// and its disk may be slow.
+/// The timeout for a vote, unless the election timeout is longer. The voter waits for two syncs before it
+/// responds, and its disk may be slow.
 pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Creates the connection to a peer for openraft.
@@ -292,8 +292,8 @@ mod tests {
         }
     }
 
-    /// A connection that opens streams, and then neither reads nor drops them. It does so after its flow control was
-    /// damaged.
+    /// A connection that opens streams, and then neither reads nor drops them. It does so after its flow
+    /// control was damaged.
     #[derive(Default)]
     struct Stuck(Mutex<Vec<GrpcRequest>>);
 

@@ -102,7 +102,8 @@ mod tests {
 
     type Requests = BoxStream<'static, AppendEntriesRequest<TypeConfig>>;
 
-    /// A follower for which requests with so many entries of this size are always ready. It has got the first one.
+    /// A follower for which requests with so many entries of this size are always ready. It has got the first
+    /// one.
     async fn follower(paces: &Paces, entries: u64, bytes: usize) -> (Pace, Requests) {
         let entry = move |index| Entry {
             log_id: to_raft_log_id(LogId { term: 1, node: 1, index }),

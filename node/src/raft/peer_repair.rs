@@ -80,8 +80,8 @@ impl ConnectionPool {
         timeout(PART_TIMEOUT, first).await.ok()?
     }
 
-    /// Fetches a part for a reader that blocks its thread. The reader may hold the ledger's lock, for which all
-    /// other threads may come to wait. So the request has a thread and connections of its own.
+    /// Fetches a part for a reader that blocks its thread. The reader may hold the ledger's lock, for which
+    /// all other threads may come to wait. So the request has a thread and connections of its own.
     pub(crate) fn fetch_part_blocking(&self, membership: &[u8], part: &PartId) -> Option<Vec<u8>> {
         let fetch = || self.fetch_part_in_own_runtime(membership, part);
         host::run_blocking_in_place(|| std::thread::scope(|scope| scope.spawn(fetch).join().ok()?))

@@ -17,7 +17,8 @@ pub(crate) struct SnapshotProgress {
     installs: AtomicUsize,
 }
 
-/// A snapshot is being verified or installed for as long as this lives. With a large ledger, that takes hours.
+/// A snapshot is being verified or installed for as long as this lives. With a large ledger, that takes
+/// hours.
 pub(crate) struct InstallGuard<'a>(&'a SnapshotProgress);
 
 impl Drop for InstallGuard<'_> {

@@ -1,4 +1,5 @@
-//! The replicated state machine: applies committed log entries to the ledger, and builds and installs snapshots.
+//! The replicated state machine: applies committed log entries to the ledger, and builds and installs
+//! snapshots.
 
 use super::prefetch::Prefetcher;
 use super::transport::ConnectionPool;

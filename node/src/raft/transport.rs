@@ -35,8 +35,8 @@ use tonic::codegen::{Service, StdError, http};
 use tonic::transport::{Channel, Endpoint};
 use transfers::Transfers;
 
-/// The maximum number of bytes of one message between nodes. It holds a full batch of entries and one more entry
-/// of any size.
+/// The maximum number of bytes of one message between nodes. It holds a full batch of entries and one more
+/// entry of any size.
 pub const MAX_PEER_MESSAGE_BYTES: usize = 2 * ledger::codec::MAX_VALUE_BYTES;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);

@@ -70,8 +70,8 @@ impl Ports {
 }
 
 impl Connections {
-    /// Serves a starting node until `started`. Its connections then end after their open calls, and later ones are left
-    /// for the running node.
+    /// Serves a starting node until `started`. Its connections then end after their open calls, and later
+    /// ones are left for the running node.
     pub async fn serve_start(
         mut self,
         node: Arc<StartingNode>,

@@ -1,9 +1,9 @@
 //! Recovery at a start: opens the log and the state, and repairs them with the help of the peers.
 //!
-//! A damaged log gets its lost entries back (`node/src/raft/log_repair.rs`). A snapshot is the last resort, for a node
-//! without an intact state, or whose peers have purged those entries. The node then keeps its vote, and every entry after
-//! that snapshot. If the end of its log is damaged, the snapshot comes from the leader, and has all entries that the
-//! leader had.
+//! A damaged log gets its lost entries back (`node/src/raft/log_repair.rs`). A snapshot is the last resort,
+//! for a node without an intact state, or whose peers have purged those entries. The node then keeps its
+//! vote, and every entry after that snapshot. If the end of its log is damaged, the snapshot comes from the
+//! leader, and has all entries that the leader had.
 
 use super::Settings;
 use crate::health::start_progress::Phase;
@@ -312,8 +312,8 @@ impl StorageOpener {
         Ok(None)
     }
 
-    /// Asks one peer after the other for a snapshot that reaches `index`. Without an index, the snapshot must have the
-    /// leader's whole log. None if no peer sends one now.
+    /// Asks one peer after the other for a snapshot that reaches `index`. Without an index, the snapshot must
+    /// have the leader's whole log. None if no peer sends one now.
     async fn fetch_snapshot(
         &self,
         damage: &Fault,

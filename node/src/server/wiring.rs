@@ -256,8 +256,8 @@ async fn record_replay(shared: Arc<Shared>, last_log_index: u64) {
     }
 }
 
-/// Reports a fault when consensus has stopped, the state is damaged, or this node differs from the others. The
-/// comparison of clocks and log compaction run in the same task.
+/// Reports a fault when consensus has stopped, the state is damaged, or this node differs from the others.
+/// The comparison of clocks and log compaction run in the same task.
 async fn watch_for_faults(
     shared: Arc<Shared>,
     gossip: Gossip,

@@ -35,7 +35,8 @@ pub(super) struct Viewer {
     pub(super) key: Option<KeyFingerprint>,
 }
 
-/// Something that the viewer of a query may see. Every query must return one, and only the checks of [`Viewer`] make one.
+/// Something that the viewer of a query may see. Every query must return one, and only the checks of
+/// [`Viewer`] make one.
 #[derive(Clone, Copy)]
 pub(super) struct Checked<T = ()>(T);
 

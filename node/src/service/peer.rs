@@ -78,8 +78,8 @@ impl PeerService {
         Ok(Sender { node: header.from, reply_header: self.shared.pool.reply_header(header.from) })
     }
 
-    /// Checks that a header names this node, its cluster and its data directory (its `instance`). A node without a
-    /// cluster joins the one whose membership names its directory.
+    /// Checks that a header names this node, its cluster and its data directory (its `instance`). A node
+    /// without a cluster joins the one whose membership names its directory.
     fn check_receiver(&self, header: &pb::PeerHeader) -> Result<(), Status> {
         let shared = &self.shared;
         let own_id = shared.pool.node();

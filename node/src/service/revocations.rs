@@ -1,4 +1,5 @@
-//! Gives revocation lists to a new node before it joins, because the leader trusts each member to check its clients.
+//! Gives revocation lists to a new node before it joins, because the leader trusts each member to check its
+//! clients.
 //!
 //! Members fetch them from each other: see `tasks::gossip`.
 
@@ -8,7 +9,8 @@ use crate::raft::{Member, NodeId};
 use bytes::Bytes;
 use tonic::Status;
 
-/// Gives this node's revocation lists to a node that is about to join. They are in force there once it has answered.
+/// Gives this node's revocation lists to a node that is about to join. They are in force there once it has
+/// answered.
 pub(super) async fn send(shared: &Shared, node: NodeId, member: &Member) -> Result<(), Status> {
     let lists = shared.pool.certificate().map(|certificate| certificate.revocations.lists());
     let Some(lists) = lists.filter(|lists| !lists.is_empty()) else { return Ok(()) };

@@ -108,7 +108,8 @@ impl Shared {
         retry(|attempt| std::future::ready(self.reader(attempt).map(|reader| read(&reader)))).await
     }
 
-    /// One short step of a long query. Clients take turns, and a query whose caller has gone ends before its next step.
+    /// One short step of a long query. Clients take turns, and a query whose caller has gone ends before its
+    /// next step.
     pub async fn scan_step<T>(
         &self,
         origin: Origin,

@@ -1,4 +1,5 @@
-//! Runs the [autopilot](crate::autopilot): samples the members while this node leads, and carries out each decision.
+//! Runs the [autopilot](crate::autopilot): samples the members while this node leads, and carries out each
+//! decision.
 
 use super::progress::Health;
 use crate::autopilot::{Action, AutopilotSettings, AutopilotStatus, History, Reports, decide};
@@ -18,7 +19,8 @@ const MAX_SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 const MIN_SAMPLES: u32 = 4;
 /// How long to wait for an action. A membership change continues after this timeout.
 const ACTION_TIMEOUT: Duration = Duration::from_secs(30);
-/// The time for which a new leader is awaited. If the transfer fails, this node may be elected again, and must go on sampling.
+/// The time for which a new leader is awaited. If the transfer fails, this node may be elected again, and
+/// must go on sampling.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the autopilot in the audit log.
 const AUDIT_LOG_NAME: &str = "autopilot";
@@ -62,7 +64,8 @@ impl Autopilot {
         let status = &self.consensus.status();
         AutopilotSettings::of(&status.members)?;
         let reports = self.peers.call_all(|node, member| async move {
-            // A node that does not acknowledge the leader is absent anyway, and the call might wait for its timeout.
+            // A node that does not acknowledge the leader is absent anyway, and the call might wait for its
+            // timeout.
             let is_relevant = status.voters.contains(&node) || member.eligibility.is_some();
             if !is_relevant || !status.responsive.contains(&node) {
                 return None;
@@ -93,7 +96,8 @@ impl Autopilot {
         }
     }
 
-    /// Takes an action, and describes its result. A change fails if the members or the settings have changed since `observed`.
+    /// Takes an action, and describes its result. A change fails if the members or the settings have changed
+    /// since `observed`.
     async fn execute(&self, action: Action, observed: &RaftStatus) -> Result<String, String> {
         let mut voters = observed.voters.clone();
         match action {

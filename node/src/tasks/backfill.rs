@@ -25,7 +25,8 @@ const MAX_BACKOFF: Duration = Duration::from_secs(300);
 const PAGE_BYTES: u64 = 256 << 10;
 /// The highest rate, in bytes a second. It leaves most of a link between provinces to the log.
 const MAX_RATE: f64 = 4e6;
-/// After a page, the task rests this many times as long as the page took. So it yields to a busy disk, link or processor.
+/// After a page, the task rests this many times as long as the page took. So it yields to a busy disk, link
+/// or processor.
 const REST_FACTOR: u32 = 2;
 /// Backfill leaves this much of the disk free, or a tenth of a smaller disk.
 const RESERVED_BYTES: u64 = 16 << 30;
@@ -53,8 +54,8 @@ impl Backfill {
         self.state.poison(fault);
     }
 
-    /// The newest gap that this node still wants to fill, for its status. A restored ledger is not expected to have the
-    /// entries before its backup.
+    /// The newest gap that this node still wants to fill, for its status. A restored ledger is not expected
+    /// to have the entries before its backup.
     pub fn describe(&self) -> Option<String> {
         let Gap { first, last } = self.state.journal_gaps_to_backfill().first()?.gap;
         self.notary.leaf_position(last)?;

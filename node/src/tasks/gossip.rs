@@ -1,4 +1,5 @@
-//! Gossip: asks all other members for their status every two seconds, and handles each fact in their responses.
+//! Gossip: asks all other members for their status every two seconds, and handles each fact in their
+//! responses.
 //!
 //! * A revocation list that an operator gives to one node reaches all.
 //! * The time of a backup that was confirmed to one node reaches all.
@@ -23,7 +24,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 const ROUND_INTERVAL: Duration = Duration::from_secs(2);
-/// The distance of the compared entry from the last applied one, under load. The other nodes have probably applied it.
+/// The distance of the compared entry from the last applied one, under load. The other nodes have probably
+/// applied it.
 const INDEX_LAG: u64 = 64;
 
 /// The task that gossips.
@@ -117,7 +119,8 @@ impl Gossip {
     }
 }
 
-/// Chooses the index of the next comparison. `previous` is the last entry that was applied at the previous one.
+/// Chooses the index of the next comparison. `previous` is the last entry that was applied at the previous
+/// one.
 fn comparison_index(applied: u64, previous: u64) -> u64 {
     // If there are few new entries, the others have had enough time to apply the last one.
     applied.saturating_sub(INDEX_LAG).max(previous)

@@ -1,4 +1,5 @@
-//! Signed tree heads: keeps the Merkle tree up to date, and collects the signatures of all nodes under one head.
+//! Signed tree heads: keeps the Merkle tree up to date, and collects the signatures of all nodes under one
+//! head.
 //!
 //! Any node can collect them. It asks all members for their own head of the same size, and merges the equal
 //! ones. A node never signs a smaller tree than before, so a node that was asked for a larger one
@@ -28,8 +29,8 @@ const BATCH_DELAY: Duration = Duration::from_millis(100);
 const MAJORITY_CHECK_INTERVAL: Duration = Duration::from_secs(3);
 /// The interval of retries after an error, or if other nodes cannot help yet.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// The interval at which the leader collects signatures if something was decided. Then a fork is noticed even if
-/// nobody asks for a proof.
+/// The interval at which the leader collects signatures if something was decided. Then a fork is noticed even
+/// if nobody asks for a proof.
 const HEAD_INTERVAL: Duration = Duration::from_secs(60);
 const SIGN_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_ATTEMPTS: usize = 3;
@@ -93,13 +94,15 @@ impl Heads {
             }
 
             match result {
-                // More pages are waiting. A delay after each would limit the speed, however many cores are idle.
+                // More pages are waiting. A delay after each would limit the speed, however many cores are
+                // idle.
                 Ok(true) if (from + 1..=reached).contains(&notary.next_index()) => {}
                 Ok(true) => sleep(BATCH_DELAY).await,
                 Ok(false) | Err(_) => sleep(RETRY_INTERVAL).await,
             }
 
-            // Waits for a new entry. The timeout notices a damaged tree, which must be built again even without one.
+            // Waits for a new entry. The timeout notices a damaged tree, which must be built again even
+            // without one.
             while notary.next_index() > *applied.borrow() {
                 if let Ok(Err(_)) = timeout(RETRY_INTERVAL, applied.changed()).await {
                     return;
@@ -147,8 +150,9 @@ impl Heads {
         }
     }
 
-    /// Fetches the hashes of entries that this node's journal lacks. A majority of the voters must agree on them, because
-    /// this node cannot verify them. Returns false if there is no such majority, or if they contradict its own history.
+    /// Fetches the hashes of entries that this node's journal lacks. A majority of the voters must agree on
+    /// them, because this node cannot verify them. Returns false if there is no such majority, or if they
+    /// contradict its own history.
     async fn fetch_gap_hashes(&self, MissingLeaves { size, signed }: MissingLeaves) -> Result<bool, Fault> {
         let status = self.consensus.status();
         let others = status.voters.iter().filter(|voter| **voter != status.node).count();

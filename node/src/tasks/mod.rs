@@ -1,11 +1,13 @@
-//! The background tasks of a node. Each is a struct whose fields are all that it uses. `server/wiring.rs` starts them.
+//! The background tasks of a node. Each is a struct whose fields are all that it uses. `server/wiring.rs`
+//! starts them.
 //!
 //! * `tick` proposes an entry when something in the ledger has expired.
 //! * `restrictions` records revocations and the like in the ledger.
 //! * `heads` collects the signatures of all nodes over the ledger's history (signed tree heads).
 //! * `gossip` compares digests with the other nodes, and learns their revocation lists and times of backups.
 //! * `promise_check` stops a node that has lost a vote or an acknowledged entry.
-//! * `progress` samples the node's work for its health check. `survey` inspects its disk and its ledger for the status.
+//! * `progress` samples the node's work for its health check. `survey` inspects its disk and its ledger for
+//!   the status.
 //! * `autopilot` replaces absent voters, and returns the lead to preferred nodes.
 //! * `scrub` reads all files from time to time, and repairs damage.
 //! * `backfill` fills the gaps of the journal from other nodes.

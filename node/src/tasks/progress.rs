@@ -52,8 +52,8 @@ impl Health {
         }
     }
 
-    /// Asks the leader for a read index at intervals. A node remembers a leader that it has lost, so only a response
-    /// proves that there is one.
+    /// Asks the leader for a read index at intervals. A node remembers a leader that it has lost, so only a
+    /// response proves that there is one.
     async fn probe_leader(&self) -> Infallible {
         let progress = &self.progress;
         loop {
@@ -129,7 +129,8 @@ impl Health {
         self.progress.stalls.lock().is_cut_off(self.election_time())
     }
 
-    /// The election timeout, extended by a sync. A node that waits for an election on slow disks is not cut off.
+    /// The election timeout, extended by a sync. A node that waits for an election on slow disks is not cut
+    /// off.
     fn election_time(&self) -> Duration {
         self.consensus.election_timeout() + self.consensus.usual_sync_time()
     }

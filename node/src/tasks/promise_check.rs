@@ -90,8 +90,8 @@ impl PromiseCheck {
         self.with_data_dir(DataDir::set_caught_up).await;
     }
 
-    /// Changes a file of the data directory. An error is only logged. Until a later change succeeds, a copy of the
-    /// directory may then be taken for the original, or the other way round.
+    /// Changes a file of the data directory. An error is only logged. Until a later change succeeds, a copy
+    /// of the directory may then be taken for the original, or the other way round.
     async fn with_data_dir(&self, change: fn(&DataDir) -> Result<(), Fault>) {
         let data_dir = self.data_dir.clone();
         let change = move || data_dir.with(change).unwrap_or(Ok(()));

@@ -1,7 +1,8 @@
-//! The scrubber: reads all files of the node in a set time, and repairs damage before anybody needs the bytes.
+//! The scrubber: reads all files of the node in a set time, and repairs damage before anybody needs the
+//! bytes.
 //!
-//! Suspect files, in which a reader has met damage, are scrubbed at once. Failed repairs are retried with a backoff.
-//! `docs/storage.md` has a table of what is done for each kind of file.
+//! Suspect files, in which a reader has met damage, are scrubbed at once. Failed repairs are retried with a
+//! backoff. `docs/storage.md` has a table of what is done for each kind of file.
 
 use crate::health::fitness;
 use crate::health::scrub_status::{ScrubStatus, ScrubTarget};
@@ -105,8 +106,8 @@ impl Scrub {
         targets
     }
 
-    /// Scrubs the files in which readers have met damage, and those that are still damaged. It also keeps the file
-    /// `MEMBERS` up to date.
+    /// Scrubs the files in which readers have met damage, and those that are still damaged. It also keeps the
+    /// file `MEMBERS` up to date.
     async fn scrub_suspects(self: &Arc<Self>) -> Infallible {
         let mut backoff = MIN_BACKOFF;
         let mut last_targets = BTreeSet::new();
@@ -287,8 +288,8 @@ impl<'a> Scrubber<'a> {
         }
     }
 
-    /// True if this node may restart now to repair itself, because the other voters have a quorum without it. With
-    /// fewer than three voters they never have, but the node may still restart to rebuild its keys.
+    /// True if this node may restart now to repair itself, because the other voters have a quorum without it.
+    /// With fewer than three voters they never have, but the node may still restart to rebuild its keys.
     async fn may_restart(&self, target: &state::ScrubTarget) -> bool {
         let status = self.task.consensus.status();
         let statuses = self.task.peers.statuses(StatusDetail::Short).await;

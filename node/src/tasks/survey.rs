@@ -1,7 +1,7 @@
 //! Surveys: the part of a node's status that needs its disk or the lock of its ledger.
 //!
-//! Both may hang, and then the status is needed most. So one blocking thread at a time inspects them, and a caller
-//! that times out gets the last survey.
+//! Both may hang, and then the status is needed most. So one blocking thread at a time inspects them, and a
+//! caller that times out gets the last survey.
 
 use super::progress::Health;
 use super::warnings::Warnings;
@@ -56,7 +56,8 @@ impl Surveyor {
         self.health.surveys.last.lock().clone()
     }
 
-    /// The ledger's id, which never changes. Empty before the ledger has begun, as far as this node has applied.
+    /// The ledger's id, which never changes. Empty before the ledger has begun, as far as this node has
+    /// applied.
     pub async fn ledger_id_text(self: &Arc<Self>) -> String {
         let known = self.health.surveys.last.lock().ledger.clone();
         if known.is_empty() { self.survey(CLIENT_TIMEOUT).await.ledger.clone() } else { known }

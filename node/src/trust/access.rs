@@ -1,4 +1,5 @@
-//! Who may call each method. The `rpc` declares that in the API, and nobody may call a method that declares nothing.
+//! Who may call each method. The `rpc` declares that in the API, and nobody may call a method that declares
+//! nothing.
 
 mod methods;
 

@@ -1,10 +1,9 @@
 //! Authentication and authorization: the identity at the other end of a connection, and the methods that it
 //! may call.
 //!
-//! An identity comes from a certificate, which names its holder. `access` has the roles that may call each method.
-//! Further checks follow later: for whom a client may send transactions
-//! (`Identity::may_send`), and which records it may read (`service::authorization`). `docs/rights.md` shows
-//! the result.
+//! An identity comes from a certificate, which names its holder. `access` has the roles that may call each
+//! method. Further checks follow later: for whom a client may send transactions (`Identity::may_send`), and
+//! which records it may read (`service::authorization`). `docs/rights.md` shows the result.
 
 use super::access::{Access, Role};
 use client::trust::Name::{Agency, Auditor, Institution, National, Operator, Platform, Province};
@@ -190,8 +189,9 @@ impl Identity {
         self.names().is_none_or(|names| names.iter().any(predicate))
     }
 
-    /// The identity under which a desk calls: the member of staff or the reader whom the header names, with the desk's
-    /// certificate. From here on, the call has exactly that person's rights, and is recorded with that name.
+    /// The identity under which a desk calls: the member of staff or the reader whom the header names, with
+    /// the desk's certificate. From here on, the call has exactly that person's rights, and is recorded with
+    /// that name.
     pub(crate) fn on_behalf_of(self, header: Option<&HeaderValue>) -> Result<Identity, Status> {
         let Some(header) = header else { return Ok(self) };
         let job = match header.to_str().unwrap_or_default().parse() {
@@ -285,14 +285,16 @@ impl Identity {
             .is_some_and(|names| names.iter().any(|name| matches!(name.office(), Some(Office::Area(_)))))
     }
 
-    /// True for the agency of a province, and for those who read as it: its staff, its readers and its bridge.
+    /// True for the agency of a province, and for those who read as it: its staff, its readers and its
+    /// bridge.
     pub(crate) fn is_province(&self) -> bool {
         self.has_name(|name| {
             matches!(name.office(), Some(Office::Province(_))) && !Role::Gateway.includes(name)
         })
     }
 
-    /// True if the senders of decisions may be seen. Hospitals and the app do not learn who works at an agency.
+    /// True if the senders of decisions may be seen. Hospitals and the app do not learn who works at an
+    /// agency.
     pub(crate) fn may_see_senders(&self) -> bool {
         self.has_name(|name| Role::Agency.includes(name) || Role::Reader.includes(name) || *name == Auditor)
     }

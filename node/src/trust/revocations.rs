@@ -82,7 +82,8 @@ impl Revocations {
         warnings.into_iter().collect()
     }
 
-    /// True if another node should be asked for its lists, which have this hash. It is asked once for each hash.
+    /// True if another node should be asked for its lists, which have this hash. It is asked once for each
+    /// hash.
     pub(crate) fn should_fetch(&self, node: NodeId, hash: &Bytes) -> bool {
         if hash.is_empty() || *hash == self.hash() {
             return false;

@@ -16,14 +16,16 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-/// The delay for each transaction while dirty records take too much memory, and only the running checkpoint can free it.
+/// The delay for each transaction while dirty records take too much memory, and only the running checkpoint
+/// can free it.
 const BACKPRESSURE_PER_TRANSACTION: Duration = Duration::from_micros(200);
 
 impl State {
-    /// Applies an entry, and returns the answers to its transactions. Entries must come in the order of the log.
+    /// Applies an entry, and returns the answers to its transactions. Entries must come in the order of the
+    /// log.
     ///
-    /// Fails if the entry was applied before or cannot be decoded, or if the journal cannot be written. A failure
-    /// poisons the state.
+    /// Fails if the entry was applied before or cannot be decoded, or if the journal cannot be written. A
+    /// failure poisons the state.
     pub fn apply(&self, entry: Entry) -> Result<Answers, Fault> {
         let inner = &self.inner;
         let answers = {
@@ -75,8 +77,8 @@ impl Inner {
             check_rule_levels(&signed.transactions)?;
         }
 
-        // Nobody sees half an entry: after a panic, the state is poisoned before the lock is released, and readers check
-        // for that.
+        // Nobody sees half an entry: after a panic, the state is poisoned before the lock is released, and
+        // readers check for that.
         let answers = self.poison.run("apply entry", &self.dir, || {
             let Some((stamp, signed)) = content else { return Ok(Vec::new()) };
             let at = At { index, stamp: *stamp };

@@ -83,7 +83,8 @@ impl BackupHead {
         self.base.is_none() && self.cluster == changes.cluster && Some(self.index) == index
     }
 
-    /// True if a later version than this one has written the backup, so that it may have records of unknown kinds.
+    /// True if a later version than this one has written the backup, so that it may have records of unknown
+    /// kinds.
     pub fn is_from_later_version(&self) -> bool {
         let numbers =
             |version: &str| version.split('.').map_while(|part| part.parse().ok()).collect::<Vec<u64>>();
@@ -134,8 +135,9 @@ pub struct BackupStream {
 impl BackupStream {
     /// Opens a snapshot as a backup, after writing it into a temporary file. `cluster` is a UUID.
     ///
-    /// `since` is the index of an earlier backup. With it, the backup is differential: it has only the parts that have
-    /// changed since then, if the snapshot knows them. Fails if the snapshot cannot be read, or the file cannot be written.
+    /// `since` is the index of an earlier backup. With it, the backup is differential: it has only the parts
+    /// that have changed since then, if the snapshot knows them. Fails if the snapshot cannot be read, or the
+    /// file cannot be written.
     pub fn open(
         snapshot: &Snapshot,
         since: Option<u64>,
@@ -175,7 +177,8 @@ impl BackupStream {
         BackupStream::with_header(path, encode_header(BACKUP_MAGIC, &to_json(head)))
     }
 
-    /// Writes the names of all parts into a file, with the bytes of those that have changed after a log index. Opens it.
+    /// Writes the names of all parts into a file, with the bytes of those that have changed after a log
+    /// index. Opens it.
     fn write_changes(
         snapshot: &Snapshot,
         base: u64,
@@ -196,7 +199,8 @@ impl BackupStream {
         BackupStream::with_header(path, encode_header(CHANGES_MAGIC, &to_json(&head)))
     }
 
-    /// Estimates the size of the file that [`BackupStream::open`] writes. Fails if the snapshot cannot be read.
+    /// Estimates the size of the file that [`BackupStream::open`] writes. Fails if the snapshot cannot be
+    /// read.
     pub fn disk_bytes_needed(snapshot: &Snapshot, since: Option<u64>) -> Result<u64, Fault> {
         let Some(index) = base_index(snapshot, since) else { return Ok(snapshot.bytes) };
         let parts = snapshot.open_parts()?;
@@ -355,8 +359,8 @@ pub fn missing_base_fault(path: &Path, head: &BackupHead) -> Fault {
     Fault::corrupt(path.display(), what, "copy that backup into the folder, or use another backup")
 }
 
-/// Reads a whole backup, and verifies its checksums, its parts and its digest. Keeps none of them in memory. Fails if it is
-/// damaged, or cannot be read.
+/// Reads a whole backup, and verifies its checksums, its parts and its digest. Keeps none of them in memory.
+/// Fails if it is damaged, or cannot be read.
 pub fn verify_backup(path: &Path) -> Result<BackupHead, Fault> {
     let OpenedBackup { head, digest, mut source } = open_parts(path)?;
     if head.is_from_later_version() {

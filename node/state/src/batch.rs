@@ -58,15 +58,16 @@ impl Batch {
         Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::new(), original: Weak::new() }))
     }
 
-    /// A copy for the log's cache. It does not keep the decoded transactions, which are several times as large as the
-    /// bytes.
+    /// A copy for the log's cache. It does not keep the decoded transactions, which are several times as
+    /// large as the bytes.
     pub fn without_decoded(&self) -> Batch {
         let bytes = self.0.bytes.clone();
         let original = Arc::downgrade(&self.0);
         Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::new(), original }))
     }
 
-    /// Undoes [`Batch::without_decoded`]: returns the original if it is still alive, or else a batch with the same bytes.
+    /// Undoes [`Batch::without_decoded`]: returns the original if it is still alive, or else a batch with the
+    /// same bytes.
     pub fn upgrade(&self) -> Batch {
         match self.0.original.upgrade() {
             Some(original) => Batch(original),

@@ -59,8 +59,8 @@ impl State {
     }
 }
 
-/// The work of the checkpoint thread: writes a checkpoint if one is due. Returns false once the state is closed or
-/// dropped.
+/// The work of the checkpoint thread: writes a checkpoint if one is due. Returns false once the state is
+/// closed or dropped.
 pub(crate) fn checkpoint_on_request(state: Weak<Inner>) -> bool {
     let Some(inner) = state.upgrade() else { return false };
     let mut writing = inner.writing.lock();
@@ -68,7 +68,8 @@ pub(crate) fn checkpoint_on_request(state: Weak<Inner>) -> bool {
         // A fault poisons the state, and the next entry returns it to its caller.
         let _ = inner.checkpoint(&mut writing, None);
     } else {
-        // The memory pressure has eased. Nothing is written, so the time until the next request is not a stall.
+        // The memory pressure has eased. Nothing is written, so the time until the next request is not a
+        // stall.
         *inner.stall_detector.lock() = None;
     }
     !writing.is_closed
@@ -103,8 +104,8 @@ impl Inner {
             return Err(Fault::io("write checkpoint", &self.dir, error));
         }
 
-        // The checkpoint may have begun or ended meanwhile, so the check is repeated under the lock. A stall detector that
-        // outlived its checkpoint would poison the state at the next one.
+        // The checkpoint may have begun or ended meanwhile, so the check is repeated under the lock. A stall
+        // detector that outlived its checkpoint would poison the state at the next one.
         let mut detector = self.stall_detector.lock();
         if !self.is_checkpoint_due() {
             return Ok(());
@@ -115,8 +116,8 @@ impl Inner {
         self.poison.set_on_error(detector.check(&self.progress, &self.dir, now))
     }
 
-    /// Writes a checkpoint, and returns its position. An `inspector` receives all parts that have records in memory, even
-    /// the clean ones. A failure poisons the state.
+    /// Writes a checkpoint, and returns its position. An `inspector` receives all parts that have records in
+    /// memory, even the clean ones. A failure poisons the state.
     pub(crate) fn checkpoint(
         &self,
         writing: &mut CheckpointState,
@@ -199,7 +200,8 @@ impl Inner {
         }
     }
 
-    /// Runs one step under the lock of the ledger. An entry that waits for the lock is applied before the next step.
+    /// Runs one step under the lock of the ledger. An entry that waits for the lock is applied before the
+    /// next step.
     fn with_ledger_fairly<T>(&self, step: impl FnOnce(&mut ledger::State) -> T) -> T {
         let mut memory = self.memory.write();
         let result = step(&mut memory.ledger);

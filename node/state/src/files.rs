@@ -65,8 +65,8 @@ pub fn overwrite(path: &Path, offset: u64, bytes: &[u8]) -> Result<(), Fault> {
     written.and_then(|file| host::sync_data(&file, path)).map_err(|e| Fault::io("write file", path, e))
 }
 
-/// Changes a file. If the system cannot read a block at one of the `edges` of the change, that block is discarded, and
-/// the change is repeated.
+/// Changes a file. If the system cannot read a block at one of the `edges` of the change, that block is
+/// discarded, and the change is repeated.
 pub(crate) fn change_in_place(
     path: &Path,
     edges: &[u64],
@@ -98,7 +98,8 @@ pub fn rename(from: &Path, to: &Path) -> Result<(), Fault> {
     }
 }
 
-/// Creates a hard link to an immutable file, or a copy if the file system has no hard links. Fails if `link` exists.
+/// Creates a hard link to an immutable file, or a copy if the file system has no hard links. Fails if `link`
+/// exists.
 pub fn hard_link(file: &Path, link: &Path) -> Result<(), Fault> {
     let result = match fs::hard_link(file, link) {
         // An existing name may be a link to the same file, and a copy onto it would empty the file.
@@ -110,8 +111,8 @@ pub fn hard_link(file: &Path, link: &Path) -> Result<(), Fault> {
 
 /// The content of a small file, or none if it does not exist.
 ///
-/// A file with an unreadable sector has lost its content, and reads as empty. No reader accepts that, so each deals
-/// with it as with any other damage.
+/// A file with an unreadable sector has lost its content, and reads as empty. No reader accepts that, so each
+/// deals with it as with any other damage.
 pub fn read(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
     match host::read_file(path) {
         Ok(bytes) => Ok(Some(bytes)),

@@ -44,8 +44,9 @@ pub const DIGEST_HISTORY_LEN: usize = 4096;
 /// KeyStore::merges  ──► KeyStore::runs, Progress
 /// ```
 ///
-/// Holders of the first three locks also wait for other threads: for the journal's thread, for the threads that read
-/// parts in parallel, and for the fetching of a damaged part from a peer. Those threads may take locks of level 5 only.
+/// Holders of the first three locks also wait for other threads: for the journal's thread, for the threads
+/// that read parts in parallel, and for the fetching of a damaged part from a peer. Those threads may take
+/// locks of level 5 only.
 pub(crate) struct Inner {
     // Configuration.
     /// The data directory.
@@ -59,7 +60,8 @@ pub(crate) struct Inner {
     pub(crate) applying: Mutex<()>,
     /// The ledger.
     pub(crate) memory: DiskLock<Memory>,
-    /// A copy of the position in `memory`, for callers that must not wait for that lock. It is only set under that lock.
+    /// A copy of the position in `memory`, for callers that must not wait for that lock. It is only set under
+    /// that lock.
     pub(crate) applied: Mutex<Applied>,
     /// A copy of the ledger's rule level, for the same callers.
     pub(crate) rule_level: AtomicU16,

@@ -8,12 +8,14 @@
 //! MARK     the synced position, the last index covered, and the gaps
 //! ```
 //!
-//! [`Journal::append`] only puts the entry into a queue. A thread compresses and writes it (`journal/writer.rs`). The
-//! journal is not synced for each entry, because the Raft log has them all. A checkpoint syncs the
-//! journal and writes MARK before it is valid itself. Everything before MARK must therefore be complete.
-//! Anything after it may be a torn write, and is written again when the log is replayed.
+//! [`Journal::append`] only puts the entry into a queue. A thread compresses and writes it
+//! (`journal/writer.rs`). The journal is not synced for each entry, because the Raft log has them all. A
+//! checkpoint syncs the journal and writes MARK before it is valid itself. Everything before MARK must
+//! therefore be complete. Anything after it may be a torn write, and is written again when the log is
+//! replayed.
 //!
-//! Entries that other nodes have sent for the gaps lie in a folder of their own (`journal/segment/backfill.rs`).
+//! Entries that other nodes have sent for the gaps lie in a folder of their own
+//! (`journal/segment/backfill.rs`).
 
 pub(crate) mod retention;
 pub(crate) mod salvage;
@@ -42,7 +44,8 @@ use writer::SegmentWriter;
 
 /// The number of entries that may wait for the writer. If there are more, [`Journal::append`] blocks.
 const QUEUE_CAPACITY: usize = 64;
-/// Records are handed to the journal's thread once they have this size together, so that not each payment wakes it.
+/// Records are handed to the journal's thread once they have this size together, so that not each payment
+/// wakes it.
 const SEND_THRESHOLD_BYTES: usize = 4 << 10;
 
 /// The size of an encoded answer, roughly.
@@ -233,7 +236,8 @@ impl Journal {
         let backfills = self.files.backfills();
         let gaps = self.files.unfilled_gaps(&backfills);
 
-        // A page can describe only one gap. So it begins after the gap that contains `from`, and ends before the next one.
+        // A page can describe only one gap. So it begins after the gap that contains `from`, and ends before
+        // the next one.
         let missing = gaps.iter().find(|gap| gap.contains(from)).map(|gap| Gap { first: from, ..*gap });
         let start = missing.map_or(from, |gap| gap.last + 1);
         let next_gap = gaps.iter().find(|gap| gap.first >= start);

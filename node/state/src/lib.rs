@@ -165,8 +165,9 @@ pub struct State {
 impl State {
     /// Opens the state in a node's data directory, and recovers from a crash.
     ///
-    /// A damaged checkpoint is quarantined and rebuilt, which [`State::recovery_notes`] reports. Fails if the snapshot is
-    /// damaged, too, if a file of the journal is gone, or if the directory cannot be read or written.
+    /// A damaged checkpoint is quarantined and rebuilt, which [`State::recovery_notes`] reports. Fails if the
+    /// snapshot is damaged, too, if a file of the journal is gone, or if the directory cannot be read or
+    /// written.
     pub fn open(dir: &Path, mut settings: StateSettings) -> Result<State, Fault> {
         let mut notes = Vec::new();
         let poison = Arc::new(Poison::default());
@@ -275,8 +276,8 @@ impl State {
         self.inner.journal.read(from_index, max_bytes, &self.inner.repairs)
     }
 
-    /// Returns about `max_bytes` of the journal's stored records from an index on, with which another node repairs its own.
-    /// The result is empty if this node lacks that entry.
+    /// Returns about `max_bytes` of the journal's stored records from an index on, with which another node
+    /// repairs its own. The result is empty if this node lacks that entry.
     pub fn journal_bytes_for_peer(&self, from_index: u64, max_bytes: usize) -> Result<Vec<u8>, Fault> {
         self.inner.journal.flush()?;
         self.inner.journal.files().read_for_peer(from_index, max_bytes)

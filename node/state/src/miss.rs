@@ -1,12 +1,12 @@
 //! Cache misses: how the ledger reads from disk without anybody waiting under its lock.
 //!
 //! Most records of a large ledger are on disk, but rules and queries are written as if all were in memory:
-//! `state.payments[number]` just returns the payment. They hold the ledger's lock meanwhile. If they waited for the disk
-//! there, one clerk who looks at an old payment would stop all payments of the country.
+//! `state.payments[number]` just returns the payment. They hold the ledger's lock meanwhile. If they waited
+//! for the disk there, one clerk who looks at an old payment would stop all payments of the country.
 //!
-//! So a read that needs the disk *unwinds* its work, which releases the lock. [`retry`] catches that, reads the missing
-//! blocks on other threads, and begins the work again. It keeps those blocks until the work ends, so each attempt gets
-//! further, however small the cache is.
+//! So a read that needs the disk *unwinds* its work, which releases the lock. [`retry`] catches that, reads
+//! the missing blocks on other threads, and begins the work again. It keeps those blocks until the work ends,
+//! so each attempt gets further, however small the cache is.
 //!
 //! # A query
 //!
@@ -23,26 +23,27 @@
 //! 1. [`retry`] sets `HELD` for its thread, and hands an [`Attempt`] to the query.
 //! 2. With that, [`State::reader`](crate::State::reader) takes the lock, and sets `ON_MISS` to `Unwind`.
 //! 3. The table finds that the chunk is evicted, and asks its storage, which is `store/reader.rs`.
-//! 4. The storage does not find the block in memory. It unwinds with a `Miss`, which says what to read. That is no panic:
-//!    no hook runs, and nothing is logged.
+//! 4. The storage does not find the block in memory. It unwinds with a `Miss`, which says what to read. That
+//!    is no panic: no hook runs, and nothing is logged.
 //! 5. [`retry`] catches the `Miss`, reads the block into `HELD`, and goes back to step 1.
 //!
-//! The work must therefore be safe to repeat. [`overlap`] collects the misses of independent items, so that a list of 100
-//! payments takes a few attempts, not 200.
+//! The work must therefore be safe to repeat. [`overlap`] collects the misses of independent items, so that a
+//! list of 100 payments takes a few attempts, not 200.
 //!
 //! # A log entry
 //!
-//! An entry must be applied exactly once, so it never unwinds: on a miss it *stalls*, and the metrics count that. To make
-//! stalls rare, its records are fetched while it is being replicated:
+//! An entry must be applied exactly once, so it never unwinds: on a miss it *stalls*, and the metrics count
+//! that. To make stalls rare, its records are fetched while it is being replicated:
 //!
 //! 1. `raft/prefetch.rs` of the node starts a task for each entry that reaches the log.
 //! 2. `apply/prefetch.rs` of this crate runs [`retry`] around two kinds of work that change nothing.
-//! 3. One is `apply/prefetch.rs` of the ledger, which touches the records that a payment needs: patient, relations, donors.
-//!    The other is a dry run, for the transaction types that have no such list.
-//! 4. Each of their misses reads blocks as above. When the entry's turn comes, all that it needs is in memory.
+//! 3. One is `apply/prefetch.rs` of the ledger, which touches the records that a payment needs: patient,
+//!    relations, donors. The other is a dry run, for the transaction types that have no such list.
+//! 4. Each of their misses reads blocks as above. When the entry's turn comes, all that it needs is in
+//!    memory.
 //!
-//! Prefetching decides nothing, so a wrong guess costs only time. The ledger's `cpu_prefetch.rs` has no part in this: it
-//! loads records that are in memory into the processor's cache.
+//! Prefetching decides nothing, so a wrong guess costs only time. The ledger's `cpu_prefetch.rs` has no part
+//! in this: it loads records that are in memory into the processor's cache.
 
 #[cfg(panic = "abort")]
 compile_error!("a cache miss unwinds the stack, so this crate needs `panic = \"unwind\"`");

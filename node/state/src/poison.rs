@@ -42,8 +42,8 @@ impl Poison {
         result
     }
 
-    /// Runs some work, and poisons the state if it fails or panics. The error is then the state's first fault, which may
-    /// be an earlier one.
+    /// Runs some work, and poisons the state if it fails or panics. The error is then the state's first
+    /// fault, which may be an earlier one.
     pub(crate) fn run<T>(
         &self,
         step: &'static str,

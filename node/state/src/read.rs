@@ -1,7 +1,8 @@
 //! Reads the ledger.
 //!
-//! A short query locks the ledger in memory, with a [`Reader`], inside [`retry`](crate::miss::retry). A long query (`read/view.rs`) and an audit
-//! (`read/audit.rs`) read a checkpoint instead, so that entries are applied meanwhile.
+//! A short query locks the ledger in memory, with a [`Reader`], inside [`retry`](crate::miss::retry). A long
+//! query (`read/view.rs`) and an audit (`read/audit.rs`) read a checkpoint instead, so that entries are
+//! applied meanwhile.
 
 pub(crate) mod audit;
 pub(crate) mod metrics;
@@ -47,13 +48,14 @@ impl State {
         self.lock_for_reading(OnMiss::Unwind)
     }
 
-    /// Reads the ledger on a thread that may block, with as many attempts as the reads from disk take. Fails if the state
-    /// is poisoned.
+    /// Reads the ledger on a thread that may block, with as many attempts as the reads from disk take. Fails
+    /// if the state is poisoned.
     pub fn read_blocking<T>(&self, mut read: impl FnMut(&Reader<'_>) -> T) -> Result<T, Fault> {
         retry_blocking(|attempt| self.reader(attempt).map(|reader| read(&reader)))
     }
 
-    /// A reader that waits for the disk under the lock. It is for a restore or a test, where no payment waits for that lock.
+    /// A reader that waits for the disk under the lock. It is for a restore or a test, where no payment waits
+    /// for that lock.
     pub fn offline_reader(&self) -> Result<Reader<'_>, Fault> {
         self.lock_for_reading(OnMiss::Stall)
     }
@@ -108,8 +110,8 @@ impl State {
         Ok((index, result.transpose().unwrap_or_else(|miss| miss.unwind())))
     }
 
-    /// Returns the outcome that a transaction would have as the next entry, or none if its rule panics. Nothing changes.
-    /// Fails if the state is poisoned.
+    /// Returns the outcome that a transaction would have as the next entry, or none if its rule panics.
+    /// Nothing changes. Fails if the state is poisoned.
     pub fn dry_run(
         &self,
         attempt: Attempt,

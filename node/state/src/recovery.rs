@@ -1,11 +1,11 @@
 //! Recovery: opens a state, whatever a crash, a bad disk or an operator has left.
 //!
-//! A *generation* is a folder `sm/gen-N/` with a store, and the file `sm/CURRENT` names the valid one. A rebuild and the
-//! install of a snapshot each build a new generation, and then switch to it atomically.
+//! A *generation* is a folder `sm/gen-N/` with a store, and the file `sm/CURRENT` names the valid one. A
+//! rebuild and the install of a snapshot each build a new generation, and then switch to it atomically.
 //!
-//! sled can return old data, lose keys or hang. A generation is therefore opened under a [`watchdog`], and is accepted only if
-//! the digests of all parts add up to its manifest. Otherwise it is moved to `quarantine/`, and a new one is built from the
-//! newest snapshot. Raft then replays the log from there.
+//! sled can return old data, lose keys or hang. A generation is therefore opened under a [`watchdog`], and is
+//! accepted only if the digests of all parts add up to its manifest. Otherwise it is moved to `quarantine/`,
+//! and a new one is built from the newest snapshot. Raft then replays the log from there.
 
 mod index_build;
 mod indexes;
@@ -72,8 +72,8 @@ pub(crate) fn create_folders(dir: &Path) -> Result<(), Fault> {
     Ok(())
 }
 
-/// Opens or rebuilds the current generation in a data directory. Returns it with all snapshots, the newest first. Each
-/// repair is added to `notes`.
+/// Opens or rebuilds the current generation in a data directory. Returns it with all snapshots, the newest
+/// first. Each repair is added to `notes`.
 pub(crate) fn open(
     dir: &Path,
     settings: &StateSettings,
@@ -83,7 +83,8 @@ pub(crate) fn open(
     create_folders(dir)?;
     let (snapshots, damaged) = snapshot::list(&dir.join("snap"), settings.cluster)?;
     let current = read_current(dir)?;
-    // Without CURRENT, a generation may be unfinished. But the file may also be lost, so the generation is quarantined.
+    // Without CURRENT, a generation may be unfinished. But the file may also be lost, so the generation is
+    // quarantined.
     let is_suspect = matches!(current, Current::None);
     let verified = match current {
         Current::None => {
@@ -217,7 +218,8 @@ fn rebuild(
 ) -> Result<Generation, Fault> {
     let mut content = None;
     if let Some(snapshot) = from {
-        // The snapshot may share the damaged file. A generation with a hard link to it would need the next rebuild at once.
+        // The snapshot may share the damaged file. A generation with a hard link to it would need the next
+        // rebuild at once.
         if snapshot.is_paged() {
             snapshot::verify(&snapshot.path, settings.cluster)?;
         }

@@ -7,7 +7,8 @@
 //! | read all files to find damage early | `repair/scrub.rs` |
 //! | get a snapshot for a state that cannot be opened | `recovery/salvage.rs` |
 //!
-//! Files in which a reader has met damage that it could not repair are *suspect*. The scrubber reads them next.
+//! Files in which a reader has met damage that it could not repair are *suspect*. The scrubber reads them
+//! next.
 
 pub(crate) mod scrub;
 

@@ -28,7 +28,8 @@ pub struct StateSettings {
     pub journal_recent_bytes: usize,
     /// The number of snapshots to keep. With two, one can be sent while the next is built.
     pub snapshots_kept: usize,
-    /// The time without progress after which a start gives up opening a checkpoint, for each GiB of sled's files.
+    /// The time without progress after which a start gives up opening a checkpoint, for each GiB of sled's
+    /// files.
     pub open_timeout: Duration,
     /// The time without progress after which a checkpoint counts as stalled, and poisons the state.
     pub checkpoint_timeout: Duration,
@@ -71,8 +72,8 @@ const AUDIT_MEMORY_BYTES: usize = 1 << 30;
 /// The size of the block cache if the node has no memory limit.
 const BLOCK_CACHE_BYTES: usize = 128 << 20;
 
-/// The number of eviction steps in two rounds of the CLOCK hand. The first round only clears the used bit of a record,
-/// and the second one evicts it.
+/// The number of eviction steps in two rounds of the CLOCK hand. The first round only clears the used bit of
+/// a record, and the second one evicts it.
 pub(crate) const EVICTION_ATTEMPTS: usize = 2 * EVICTION_STEPS;
 
 /// The size of the resident records, compared with their budget.

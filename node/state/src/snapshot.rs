@@ -1,9 +1,10 @@
 //! Snapshots: whole states, for other nodes, for backups, and for a node whose checkpoint is damaged.
 //!
-//! A node takes a snapshot after a set number of log entries (`snapshot/build.rs`). It does not copy the state: the snapshot
-//! is a folder with hard links to the files of the checkpoint, and a list of its pages. Other nodes get that list, ask for
-//! the parts that they lack (`snapshot/incoming.rs`, `snapshot/serve.rs`), and install the result (`snapshot/install.rs`).
-//! Only for a backup are the parts written into a single file.
+//! A node takes a snapshot after a set number of log entries (`snapshot/build.rs`). It does not copy the
+//! state: the snapshot is a folder with hard links to the files of the checkpoint, and a list of its pages.
+//! Other nodes get that list, ask for the parts that they lack (`snapshot/incoming.rs`, `snapshot/serve.rs`),
+//! and install the result (`snapshot/install.rs`). Only for a backup are the parts written into a single
+//! file.
 //!
 //! This file has the formats:
 //!
@@ -13,9 +14,9 @@
 //! snap/<id>.snap                  "GJSNAP02" | head | the name of each part -> its bytes
 //! ```
 //!
-//! All heads have the cluster, the log position, the membership and the digest. A file gets its name only after it was
-//! synced, and a folder gets its list last. A snapshot is verified whenever it is used. A damaged one is replaced, and
-//! that is reported.
+//! All heads have the cluster, the log position, the membership and the digest. A file gets its name only
+//! after it was synced, and a folder gets its list last. A snapshot is verified whenever it is used. A
+//! damaged one is replaced, and that is reported.
 
 mod build;
 pub(crate) mod incoming;
@@ -231,8 +232,8 @@ pub(crate) fn set_aside(dir: &Path, damaged: &[DamagedSnapshot]) -> Result<(), F
     })
 }
 
-/// Returns all snapshots, the newest first, and those with a damaged head. Reads only their heads. Removes unfinished ones,
-/// because after a power failure they may have the right length and wrong content.
+/// Returns all snapshots, the newest first, and those with a damaged head. Reads only their heads. Removes
+/// unfinished ones, because after a power failure they may have the right length and wrong content.
 pub(crate) fn list(
     dir: &Path,
     cluster: Option<[u8; 16]>,
@@ -250,7 +251,8 @@ pub(crate) fn list(
                 }
                 described => described?,
             };
-            // `<id>.snap` follows `<id>.pages` in the listing. Such a copy was written for another node or a backup.
+            // `<id>.snap` follows `<id>.pages` in the listing. Such a copy was written for another node or a
+            // backup.
             match found.last_mut() {
                 Some(previous) if previous.id == snapshot.id && path.is_dir() => *previous = snapshot,
                 Some(previous) if previous.id == snapshot.id => files::remove(&path)?,

@@ -3,7 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
-/// A hook that is called with the name of each step of writing. It shows progress, and lets tests inject crashes.
+/// A hook that is called with the name of each step of writing. It shows progress, and lets tests inject
+/// crashes.
 #[derive(Clone, Default)]
 pub struct Steps(Option<Arc<dyn Fn(&'static str) + Send + Sync>>);
 

@@ -1,8 +1,8 @@
 //! Stores the parts of the ledger as of the last checkpoint. No other file uses sled.
 //!
-//! A checkpoint (`store/writer.rs`) writes the changed parts into a new file, and their locations into pages. When both are
-//! durable, it enters the pages into sled. If a crash comes in between, the next start replays that step. The ledger
-//! reads evicted records through `store/reader.rs`.
+//! A checkpoint (`store/writer.rs`) writes the changed parts into a new file, and their locations into pages.
+//! When both are durable, it enters the pages into sled. If a crash comes in between, the next start replays
+//! that step. The ledger reads evicted records through `store/reader.rs`.
 //!
 //! ```text
 //! gen-N/parts/, pages/   the parts and their locations (`store/parts.rs`)
@@ -114,7 +114,8 @@ impl Store {
         self.parts.read().clone()
     }
 
-    /// Lets the readers of this and all later checkpoints fetch damaged parts from peers. No checkpoint may be under way.
+    /// Lets the readers of this and all later checkpoints fetch damaged parts from peers. No checkpoint may
+    /// be under way.
     pub(crate) fn enable_peer_repair(&self, repairs: &Arc<Repairs>) {
         let mut parts = self.parts.write();
         *parts = Arc::new(Parts::clone(&parts).with_repairs(repairs));
@@ -235,7 +236,8 @@ impl Store {
         codec::decode(bytes).map_err(|e| self.corrupt(format!("{what}: {e}")))
     }
 
-    /// Passes on a result of reading parts or pages. If it reports corruption, the next start rebuilds this generation.
+    /// Passes on a result of reading parts or pages. If it reports corruption, the next start rebuilds this
+    /// generation.
     pub(crate) fn mark_on_corruption<T>(&self, result: Result<T, Fault>) -> Result<T, Fault> {
         on_corruption(result, || files::replace(&self.dir.join(DAMAGED_MARKER), b""))
     }

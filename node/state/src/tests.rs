@@ -1,4 +1,5 @@
-//! Tests of the state as a whole: a random log, a model ledger that decides the same, crashes, faults and corruption.
+//! Tests of the state as a whole: a random log, a model ledger that decides the same, crashes, faults and
+//! corruption.
 
 mod backfill;
 mod books;
@@ -24,7 +25,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// Settings with tiny limits, so that evictions and new segments come soon. Checkpoints are only written on request.
+/// Settings with tiny limits, so that evictions and new segments come soon. Checkpoints are only written on
+/// request.
 fn small_settings() -> StateSettings {
     StateSettings {
         cluster: Some([9; 16]),

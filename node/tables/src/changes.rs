@@ -1,10 +1,12 @@
-//! Computes the chained digest: the hash of the previous digest, and of the records that an entry has changed.
+//! Computes the chained digest: the hash of the previous digest, and of the records that an entry has
+//! changed.
 
 use crate::codec;
 use alloc::vec::Vec;
 use serde::Serialize;
 
-/// Bytes that are hashed at once. They stay in the processor's cache, and blake3 is fastest for a power of two.
+/// Bytes that are hashed at once. They stay in the processor's cache, and blake3 is fastest for a power of
+/// two.
 const HASH_BLOCK_BYTES: usize = 32 << 10;
 
 /// Hashes a sequence of encoded values.

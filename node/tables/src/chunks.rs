@@ -1,10 +1,11 @@
 //! The records of a table in chunks of 64, with dirty tracking, copy-on-write images and eviction.
 //!
-//! The *image* for a checkpoint must show the table at one moment, while further entries are applied. Copying all records
-//! would take too long. So the image shares each chunk, and the first change of a shared chunk copies it (`chunks/image.rs`).
+//! The *image* for a checkpoint must show the table at one moment, while further entries are applied. Copying
+//! all records would take too long. So the image shares each chunk, and the first change of a shared chunk
+//! copies it (`chunks/image.rs`).
 //!
-//! A record may be evicted once it is stored (`chunks/cache.rs`). The next read of it fetches its chunk from storage, and
-//! rules do not notice this. After a start, only the last chunk is resident.
+//! A record may be evicted once it is stored (`chunks/cache.rs`). The next read of it fetches its chunk from
+//! storage, and rules do not notice this. After a start, only the last chunk is resident.
 //!
 //! A *row id* is the position of a record in its table, and an *offset* its position in its chunk.
 

@@ -1,7 +1,9 @@
-//! Encodes stored values: a version byte, and then bincode with fixed-width integers. No other file uses bincode.
+//! Encodes stored values: a version byte, and then bincode with fixed-width integers. No other file uses
+//! bincode.
 //!
-//! A struct may get more fields after a release ([`later`]). Only values in which such a field is set take the extended
-//! encoding, [`EXTENDED_VERSION`]. All others keep their bytes, so programs without these fields can read them.
+//! A struct may get more fields after a release ([`later`]). Only values in which such a field is set take
+//! the extended encoding, [`EXTENDED_VERSION`]. All others keep their bytes, so programs without these fields
+//! can read them.
 //!
 //! Every value has exactly one encoding, and decoding checks that all bytes were used.
 
@@ -166,7 +168,8 @@ pub mod later {
     use super::extended;
     use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::Error};
 
-    // `is_human_readable` tells the two encodings apart: it is true for the extended one, and false for bincode.
+    // `is_human_readable` tells the two encodings apart: it is true for the extended one, and false for
+    // bincode.
 
     /// The value of a later field that is set.
     #[derive(Deserialize)]
@@ -232,8 +235,8 @@ pub fn encode_into<T: Serialize>(value: &T, out: &mut Vec<u8>) {
 
 /// Appends many bytes after a short prefix, in small blocks.
 ///
-/// glibc copies larger blocks with an instruction that is 25 times slower on AMD's processors if source and destination
-/// have nearly the same offset in their pages.
+/// glibc copies larger blocks with an instruction that is 25 times slower on AMD's processors if source and
+/// destination have nearly the same offset in their pages.
 pub fn copy_into(bytes: &[u8], out: &mut Vec<u8>) {
     const MAX_FAST_COPY_BYTES: usize = 2 << 10;
     for block in bytes.chunks(MAX_FAST_COPY_BYTES) {
@@ -303,8 +306,8 @@ pub(crate) fn decode_first<T: DeserializeOwned>(
     Ok(records)
 }
 
-/// Decodes the records of [`append_all`]. It fails if there are more than `max_records`, because a record of one byte may
-/// take hundreds in memory.
+/// Decodes the records of [`append_all`]. It fails if there are more than `max_records`, because a record of
+/// one byte may take hundreds in memory.
 pub(crate) fn decode_all<T: DeserializeOwned>(
     bytes: &[u8],
     max_records: usize,

@@ -7,8 +7,8 @@ use crate::storage::{KeyChange, Storage, StoredKey};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-/// A table or an index. Its changes can be undone, and its content may be evicted once it is stored. With the default
-/// methods, nothing is evicted.
+/// A table or an index. Its changes can be undone, and its content may be evicted once it is stored. With the
+/// default methods, nothing is evicted.
 pub trait Collection {
     /// Begins a log entry. A dry run sets `keep_undo_log`, so that its changes can be undone.
     fn begin_entry(&mut self, keep_undo_log: bool);
@@ -70,13 +70,15 @@ pub trait Collection {
 pub trait Persistent: Collection {
     /// Hashes the records that this entry has changed. It must be called once at the end of each entry.
     fn hash_changes(&mut self, hasher: &mut ChangeHasher);
-    /// Begins an image of the dirty records. With `include_resident`, it also has the clean ones that are resident.
+    /// Begins an image of the dirty records. With `include_resident`, it also has the clean ones that are
+    /// resident.
     fn begin_image(&mut self, table: u8, include_resident: bool);
     /// Appends parts of the image until `parts` has about `max_parts`.
     fn take_image(&mut self, table: u8, max_parts: usize, parts: &mut Vec<Part>);
     /// Appends all records.
     fn parts(&self, table: u8, parts: &mut Vec<Part>);
-    /// Loads the next stored part, and returns the number of its records. `name` lacks the number of the table.
+    /// Loads the next stored part, and returns the number of its records. `name` lacks the number of the
+    /// table.
     fn load(&mut self, name: &[u8], value: &[u8]) -> Result<usize, DecodeError>;
     /// Checks that a stored part can be read.
     fn check(name: &[u8], value: &[u8]) -> Result<(), DecodeError>

@@ -160,8 +160,8 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + DeserializeOwned> 
         resident.into_iter().chain(stored.into_iter().flatten())
     }
 
-    /// The records with keys in this range, in order. All those keys must begin with `prefix`, as a tuple begins with its
-    /// first field.
+    /// The records with keys in this range, in order. All those keys must begin with `prefix`, as a tuple
+    /// begins with its first field.
     pub fn range(&self, prefix: impl Serialize, range: (Bound<K>, Bound<K>)) -> impl Iterator<Item = (K, R)> {
         let resident = self.resident.range(range).map(|(key, _)| *key);
         let mut keys: Box<dyn Iterator<Item = K>> = match self.storage_if_evicted() {

@@ -12,7 +12,8 @@ pub const PREFETCH_WIDTH: usize = 32;
 /// A vector with an item for each of [`PREFETCH_WIDTH`] transactions.
 pub type PrefetchVec<T> = SmallVec<T, PREFETCH_WIDTH>;
 
-/// The number of shards of an index. Each grows alone, so no log entry has to wait while millions of keys are rehashed.
+/// The number of shards of an index. Each grows alone, so no log entry has to wait while millions of keys are
+/// rehashed.
 const DEFAULT_SHARDS: usize = 64;
 /// A shard up to this capacity is never shrunk.
 const MIN_SHRUNK_CAPACITY: usize = 256;
@@ -60,8 +61,8 @@ impl PackedRowId {
     }
 }
 
-/// A row id and half of its key's hash. With it, the index can grow without reading records, and rarely compares
-/// a wrong key.
+/// A row id and half of its key's hash. With it, the index can grow without reading records, and rarely
+/// compares a wrong key.
 #[derive(Clone, Copy, Debug)]
 struct Entry {
     /// A `u32` would add three bytes of padding to each entry.
@@ -104,8 +105,8 @@ impl HashIndex {
         self.shards[shard].find(entry.bucket_hash(), has_key).map(|found| found.row_id.get())
     }
 
-    /// The probable row ids of these keys: only hashes are compared. All keys are hashed first, so that the processor can
-    /// overlap the cache misses of the look-ups.
+    /// The probable row ids of these keys: only hashes are compared. All keys are hashed first, so that the
+    /// processor can overlap the cache misses of the look-ups.
     pub fn probe(&self, keys: impl Iterator<Item = impl Sharded>) -> PrefetchVec<Option<usize>> {
         let entries: PrefetchVec<(usize, Entry)> = keys.map(|key| self.entry(key, 0)).collect();
         let find = |(shard, entry): &(usize, Entry)| {
@@ -134,7 +135,8 @@ impl HashIndex {
         self.shrink(shard);
     }
 
-    /// Removes some of the row ids for which `keep` is false. It visits all shards once in [`EVICTION_STEPS`] calls.
+    /// Removes some of the row ids for which `keep` is false. It visits all shards once in [`EVICTION_STEPS`]
+    /// calls.
     pub(super) fn retain(&mut self, keep: impl Fn(usize) -> bool) {
         self.clock_hand = (self.clock_hand + 1) % EVICTION_STEPS;
         let calls_per_shard = EVICTION_STEPS / self.shards.len();

@@ -1,5 +1,5 @@
-//! Secondary indexes: sorted sets of keys, by which rules find records by something other than their own key, such as a
-//! deadline.
+//! Secondary indexes: sorted sets of keys, by which rules find records by something other than their own key,
+//! such as a deadline.
 //!
 //! A node keeps these sets on disk. In memory are only the changes since the last image, and rules do not
 //! notice the difference. Without storage, a set is in memory as a whole.
@@ -215,8 +215,8 @@ impl<K: SortableKey> KeySet<K> {
         Some(StoredRange { storage: &**storage, from, until, page_len: FIRST_PAGE_LEN, page, next: None })
     }
 
-    /// The first keys before `until`, for a set that is used as a queue of deadlines. It raises the low watermark, so later
-    /// searches skip the removed keys that are still stored.
+    /// The first keys before `until`, for a set that is used as a queue of deadlines. It raises the low
+    /// watermark, so later searches skip the removed keys that are still stored.
     pub fn due(&mut self, until: K, limit: usize) -> Vec<K> {
         let due: Vec<K> = self.range(..until).take(limit).collect();
         self.low_watermark = self.low_watermark.max(Some(due.first().copied().unwrap_or(until)));

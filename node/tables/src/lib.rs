@@ -5,8 +5,8 @@
 //! * An [`EvictableMap`] is a map whose stored records may be evicted from memory.
 //! * A [`KeySet`] is a sorted set, for secondary indexes.
 //!
-//! The traits [`Collection`], [`Persistent`] and [`SecondaryIndex`] have the operations on whole collections: undo,
-//! hashing, images for checkpoints, loading and eviction.
+//! The traits [`Collection`], [`Persistent`] and [`SecondaryIndex`] have the operations on whole collections:
+//! undo, hashing, images for checkpoints, loading and eviction.
 //!
 //! ```
 //! use tables::{Key, Table};
@@ -21,8 +21,8 @@
 //! assert_eq!(visits.get(Ward(7)), Some(&1));
 //! ```
 //!
-//! The crate knows no rule and no record of the ledger. It is `no_std`, and reaches a disk only through a [`Storage`]
-//! that its user provides. `docs/storage.md` describes the design.
+//! The crate knows no rule and no record of the ledger. It is `no_std`, and reaches a disk only through a
+//! [`Storage`] that its user provides. `docs/storage.md` describes the design.
 #![no_std]
 #![deny(missing_docs)]
 

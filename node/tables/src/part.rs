@@ -8,8 +8,7 @@ use serde::Serialize;
 
 /// A part of the state at a moment: a chunk of a table, or a record of a map.
 ///
-/// The name of a part begins with the number of its table. Parts must be loaded in the order of
-/// their names.
+/// The name of a part begins with the number of its table. Parts must be loaded in the order of their names.
 #[derive(Clone)]
 pub struct Part {
     name: Name,

@@ -1,8 +1,9 @@
 //! Tables: each record gets a number, and is found by its key.
 //!
-//! There are two ways to find a record. Most tables use a hash of the key: in a [`HashIndex`] for resident records, and
-//! among the stored keys for the others. If the keys are log positions, they ascend with the row ids. Then the table keeps
-//! only a *fence key* for each chunk, which is the chunk's last key, and uses binary search.
+//! There are two ways to find a record. Most tables use a hash of the key: in a [`HashIndex`] for resident
+//! records, and among the stored keys for the others. If the keys are log positions, they ascend with the row
+//! ids. Then the table keeps only a *fence key* for each chunk, which is the chunk's last key, and uses
+//! binary search.
 
 mod prefetch;
 #[cfg(test)]
@@ -27,8 +28,8 @@ use serde::{Deserialize, Serialize};
 
 /// The key of a record.
 pub trait Key: Copy + Ord + Hash + Serialize {
-    /// For keys that are log positions: encodes a key in bytes that have the same order. Such keys ascend in the order in
-    /// which records are added, so the table needs no hash index.
+    /// For keys that are log positions: encodes a key in bytes that have the same order. Such keys ascend in
+    /// the order in which records are added, so the table needs no hash index.
     const LOG_POSITION: Option<fn(Self) -> [u8; 10]> = None;
     /// True if keys ascend.
     const ASCENDS: bool = Self::LOG_POSITION.is_some();
@@ -67,7 +68,8 @@ struct Row<K, R> {
 /// `table[no]` reads a record, and `&mut table[no]` changes it. The table notes each change.
 #[derive(Clone, Debug)]
 pub struct Table<K, R> {
-    /// The row ids of all records whose keys are not stored yet, and of other resident ones. Empty if the keys ascend.
+    /// The row ids of all records whose keys are not stored yet, and of other resident ones. Empty if the
+    /// keys ascend.
     index: HashIndex,
     /// The last key of each full chunk, if the keys ascend.
     fence_keys: VecDeque<K>,
@@ -267,7 +269,8 @@ impl<K: Key, R> Table<K, R> {
 
     /// Prefetches the records with these keys from storage, in parallel, and adds them to the hash index.
     ///
-    /// The returned numbers serve only for further prefetching: rarely, one is that of another record with the same hash.
+    /// The returned numbers serve only for further prefetching: rarely, one is that of another record with
+    /// the same hash.
     pub fn prefetch(&mut self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
         if K::ASCENDS { self.prefetch_ascending(keys) } else { self.prefetch_hashed(keys) }
     }
@@ -287,7 +290,8 @@ impl<K: Key, R> Table<K, R> {
         let mut found = Vec::new();
         let mut absent = Vec::new();
         for (position, key) in keys.enumerate() {
-            // An evicted record may still be in the index. Its key is not compared, because that would read it now.
+            // An evicted record may still be in the index. Its key is not compared, because that would read
+            // it now.
             let may_have_key = |row_id: usize| !self.rows.is_resident(row_id) || self.rows[row_id].key == key;
             let row_id = self.index.find(key, may_have_key);
             if row_id.is_none() {
@@ -389,7 +393,8 @@ impl<K: Clone, R: Clone> ops::IndexMut<RecordNo<R>> for Table<K, R> {
     }
 }
 
-/// The stored key of a record that is found by a hash: the number of the table, the hash of its key, and its row id.
+/// The stored key of a record that is found by a hash: the number of the table, the hash of its key, and its
+/// row id.
 fn hashed_key(table: u8, key: impl Serialize, row_id: usize) -> StoredKey {
     let mut bytes = Vec::with_capacity(64);
     codec::append(&key, &mut bytes);
@@ -404,7 +409,8 @@ fn row_id_of(hashed: &StoredKey) -> usize {
     row_id_from_bytes(*hashed[HASH_PREFIX_LEN..].first_chunk().expect("a stored key is long enough"))
 }
 
-/// The stored fence key of a full chunk: the number of the table, the chunk's last key, and the chunk's number.
+/// The stored fence key of a full chunk: the number of the table, the chunk's last key, and the chunk's
+/// number.
 fn fence_key<K: Key>(table: u8, key: K, chunk: usize) -> StoredKey {
     let position = K::LOG_POSITION.expect("only tables whose keys ascend have fences")(key);
     KeyBuffer::new(table).append(&position).append(&Part::chunk_name(table, chunk)[1..]).finish()

@@ -160,8 +160,7 @@ fn matches_transaction(decision: &Decision, sent: &Transaction) -> bool {
         .is_none_or(|stored| stored == sent || canonical(sent).as_ref() == Ok(stored))
 }
 
-/// For each index that an answer names, the first time at which a client knew this index or a later
-/// one.
+/// For each index that an answer names, the first time at which a client knew this index or a later one.
 fn first_seen_times(ops: &[Op]) -> BTreeMap<u64, Duration> {
     let mut known: BTreeMap<u64, Duration> = BTreeMap::new();
     for attempt in ops.iter().flat_map(|op| &op.attempts) {
@@ -289,7 +288,8 @@ pub fn only_client_requests(ops: &[Op], entries: &[Entry]) -> Violations {
     violations
 }
 
-/// Returns true for a transaction that the cluster submits itself: a tick, its restrictions, or a step of its genesis.
+/// Returns true for a transaction that the cluster submits itself: a tick, its restrictions, or a step of its
+/// genesis.
 fn is_internal(decision: &Decision) -> bool {
     match (&decision.caller, &decision.outcome) {
         (Caller::Node, _) => decision.transaction.as_ref().is_none_or(|transaction| {

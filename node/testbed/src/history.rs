@@ -18,8 +18,7 @@ pub enum Expect {
     Refused(Reason),
     /// Done, or refused for one of these reasons, because other calls race with it.
     Either(&'static [Reason]),
-    /// Refused because the id was used before with another body. The ledger does not remember such
-    /// a refusal.
+    /// Refused because the id was used before with another body. The ledger does not remember such a refusal.
     Reused,
 }
 

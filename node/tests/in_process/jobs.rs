@@ -1,5 +1,5 @@
-//! Names for one job: whose records they reach, what they may sign, and who may issue them. `rights` has their
-//! verbs and methods.
+//! Names for one job: whose records they reach, what they may sign, and who may issue them. `rights` has
+//! their verbs and methods.
 
 use crate::nation::{HOSPITAL, Nation, PERSON, name};
 use crate::permissions::{done, is_not_theirs};
@@ -31,7 +31,8 @@ fn debit(reason: DebitReason) -> DebitAccount {
     }
 }
 
-/// Insures a person in Suzhou, who pays once there and once in Zhengzhou, through the gateways. Returns both payments.
+/// Insures a person in Suzhou, who pays once there and once in Zhengzhou, through the gateways. Returns both
+/// payments.
 async fn pay_in_two_provinces(nation: &Nation, node: &Node) -> [String; 2] {
     let client = |name: &str, caller| nation.client(node, &[name]).acting_as(caller);
     nation.register_hospital(node).await;

@@ -1,4 +1,5 @@
-//! Neither a node without the ledger nor a client with a wrong key leads to an answer that looks like "no aid".
+//! Neither a node without the ledger nor a client with a wrong key leads to an answer that looks like "no
+//! aid".
 
 use crate::family::{FATHER, HOSPITAL, bind, populate, yuan};
 use crate::http::Http;

@@ -217,7 +217,8 @@ fn fen(amount: &str) -> i64 {
 fn check(events: &[&FeedEvent], before: &BTreeMap<String, [i64; 2]>, after: &BTreeMap<String, [i64; 2]>) {
     for (person, [total, available]) in after {
         let [mut posted, mut freed] = before.get(person).copied().unwrap_or_default();
-        // Retained money counts as available all along. The end of a retention says how much of it a book may debit.
+        // Retained money counts as available all along. The end of a retention says how much of it a book may
+        // debit.
         let (ends, others): (Vec<&FeedEvent>, Vec<&FeedEvent>) =
             events.iter().partition(|event| matches!(kind(event), Kind::RetentionEnded(_)));
         for posting in

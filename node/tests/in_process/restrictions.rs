@@ -1,4 +1,5 @@
-//! What a cluster refuses is in its log: revoked certificates, unsigned transactions, and the ids of removed nodes.
+//! What a cluster refuses is in its log: revoked certificates, unsigned transactions, and the ids of removed
+//! nodes.
 
 use crate::nation::{NODE, Nation, name, try_handshake};
 use crate::single_node::member;

@@ -1,4 +1,5 @@
-//! Nothing lifts a revocation: no older list, no unreadable one, no new leader and no restore. A later list lifts a hold.
+//! Nothing lifts a revocation: no older list, no unreadable one, no new leader and no restore. A later list
+//! lifts a hold.
 
 use crate::nation::{NODE, Nation, name, try_handshake};
 use crate::single_node::member;
@@ -147,7 +148,8 @@ async fn a_list_with_sm2_reaches_all_nodes_and_the_status_names_each_one_with_sh
     stop(nodes).await;
 }
 
-/// A list in the name of the nation's authority, from a day after 1970 and by a key, which suspends the holders in some folders.
+/// A list in the name of the nation's authority, from a day after 1970 and by a key, which suspends the
+/// holders in some folders.
 fn list_of_holds(nation: &Nation, key: &str, day: u32, holders: &[&Path]) -> String {
     let read = |path| fs::read_to_string(nation.path(path)).expect("a file");
     let key = rcgen::KeyPair::from_pem(&read(key)).expect("a key");

@@ -1,5 +1,4 @@
-//! Reads and writes obligations and their movements. `gongji statement` reads those that a node has
-//! written.
+//! Reads and writes obligations and their movements. `gongji statement` reads those that a node has written.
 
 use super::enums::{read_use, write_use};
 use super::events::{skipped_from_proto, skipped_to_proto};

@@ -37,8 +37,7 @@ pub fn catalogue(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     Ok(code)
 }
 
-/// Writes the messages that have lists, directly or in inner messages, as the elements of a Rust
-/// array.
+/// Writes the messages that have lists, directly or in inner messages, as the elements of a Rust array.
 pub fn lists(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
     let methods = pool.services().flat_map(|service| service.methods().collect::<Vec<_>>());
     let requests: Vec<MessageDescriptor> = methods.map(|method| method.input()).collect();

@@ -4,10 +4,11 @@
 /// SHA-256.
 pub const HASH_PREFIX: &str = "sha256:";
 
-/// True if a text must be sent as its hash, because it has 17 digits and a digit or X, with a province and a date of birth.
+/// True if a text must be sent as its hash, because it has 17 digits and a digit or X, with a province and a
+/// date of birth.
 ///
-/// The check digit is ignored. Otherwise, a system whose bill numbers look like this would have only some of them refused,
-/// seemingly at random.
+/// The check digit is ignored. Otherwise, a system whose bill numbers look like this would have only some of
+/// them refused, seemingly at random.
 pub fn resembles_identity_number(text: &str) -> bool {
     let is_hash = |digits: &str| digits.len() == 32 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
     if text.strip_prefix(HASH_PREFIX).is_some_and(is_hash) {

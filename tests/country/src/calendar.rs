@@ -17,7 +17,8 @@ fn date_time(time: SystemTime) -> String {
     format!("{} {:02}:{:02}:{:02}", time.date(), time.hour(), time.minute(), time.second())
 }
 
-/// The clock of all parties. It runs ahead of the machine's, so that certificates are valid from the first day on.
+/// The clock of all parties. It runs ahead of the machine's, so that certificates are valid from the first
+/// day on.
 #[derive(Clone, Debug, Default)]
 pub struct Clock {
     lead_seconds: Arc<AtomicU64>,

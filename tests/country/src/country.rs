@@ -58,7 +58,8 @@ pub struct Country {
     pub last_family: Option<usize>,
     /// Until this moment, gateways may miss the ledger, because nodes were killed.
     pub disturbed_until: Option<Instant>,
-    /// True on the last day. The refund of a bill on it would hold a move back for a week, beyond the end of the test.
+    /// True on the last day. The refund of a bill on it would hold a move back for a week, beyond the end of
+    /// the test.
     pub are_tills_closed: bool,
     /// True while everybody uses the app, and false while nobody does.
     pub is_app_used: Option<bool>,
@@ -77,7 +78,8 @@ impl Country {
         self.story.tell(self.clock.today(), text);
     }
 
-    /// Sends a transaction that only these reasons may prevent. Whatever a desk offers, the role's clerks do there.
+    /// Sends a transaction that only these reasons may prevent. Whatever a desk offers, the role's clerks do
+    /// there.
     pub async fn ask(
         &mut self,
         role: &Role,
@@ -267,8 +269,8 @@ impl Country {
         Duration::from_millis(self.rng.random_range(0..250))
     }
 
-    /// Chooses one of several things, each of a family. Half of the time, that is the family of the last choice, because
-    /// faults need several steps that concern the same money.
+    /// Chooses one of several things, each of a family. Half of the time, that is the family of the last
+    /// choice, because faults need several steps that concern the same money.
     fn pick<T>(&mut self, mut candidates: Vec<(usize, T)>) -> Option<T> {
         let is_last = |(family, _): &(usize, T)| Some(*family) == self.last_family;
         if self.rng.random_bool(0.5) && candidates.iter().any(is_last) {

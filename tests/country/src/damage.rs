@@ -1,5 +1,5 @@
-//! Each file of a node, a bridge, a desk and the backups is deleted, emptied, cut, and replaced by an older copy. [`table`] says what
-//! must follow. A file without a row there fails the test.
+//! Each file of a node, a bridge, a desk and the backups is deleted, emptied, cut, and replaced by an older
+//! copy. [`table`] says what must follow. A file without a row there fails the test.
 
 mod backups;
 mod files;

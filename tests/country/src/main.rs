@@ -1,13 +1,18 @@
 //! The whole country in one test: months go by, the aid must arrive, and the books of all parties must agree.
 //!
-//! * [`deployment`] runs the real programs, each role with its own certificate: nodes, gateways, bridges and desks.
-//! * [`parties`] are those who use them, each with books of its own: provinces, clerks, platforms, hospitals and people.
+//! * [`deployment`] runs the real programs, each role with its own certificate: nodes, gateways, bridges and
+//!   desks.
+//! * [`parties`] are those who use them, each with books of its own: provinces, clerks, platforms, hospitals
+//!   and people.
 //! * [`steps`] are the things that happen in the [`country`], and [`run`] draws them from a seed.
-//! * [`operator`] looks after the bridges, whose books and stores fail. In [`restore`], the ledger loses its last work.
+//! * [`operator`] looks after the bridges, whose books and stores fail. In [`restore`], the ledger loses its
+//!   last work.
 //! * In [`replacement`], each province's node hangs, and is replaced.
 //! * [`integration`] is the route of the province whose platform calls the ledger itself.
-//! * [`expected`] derives what each step must bring about: who is insured where, who pays, and why anything is refused.
-//! * [`judge`] compares the parties' books with that, and with one another. It never asks for the ledger's audit.
+//! * [`expected`] derives what each step must bring about: who is insured where, who pays, and why anything
+//!   is refused.
+//! * [`judge`] compares the parties' books with that, and with one another. It never asks for the ledger's
+//!   audit.
 //! * [`story`] keeps what has happened, for the report of a failure and for the coverage.
 //! * [`damage`] is a test of its own, in which each file of a node, a bridge and a desk is lost.
 //! * [`benchmark`] measures how long a settlement takes in the same deployment.

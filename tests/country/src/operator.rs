@@ -49,12 +49,14 @@ impl Operator<'_> {
         output.stdout + &output.stderr
     }
 
-    /// Without its store, a bridge takes a book that has frozen nothing for a new one, and asks for a take-over.
+    /// Without its store, a bridge takes a book that has frozen nothing for a new one, and asks for a
+    /// take-over.
     fn has_frozen_money(&self) -> bool {
         self.book.lock().accounts.values().any(|account| account.frozen > 0)
     }
 
-    /// Neither a lost store nor a repeated command may charge a new account, until it gets the former one's `spent`.
+    /// Neither a lost store nor a repeated command may charge a new account, until it gets the former one's
+    /// `spent`.
     async fn connect_new_account(&mut self) {
         let found = self
             .book

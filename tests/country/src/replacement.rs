@@ -1,5 +1,5 @@
-//! The node of each province hangs, and is then lost and replaced as `docs/replace-node.md` says. The province's tills go on,
-//! and no bill may miss its aid.
+//! The node of each province hangs, and is then lost and replaced as `docs/replace-node.md` says. The
+//! province's tills go on, and no bill may miss its aid.
 
 use crate::country::Country;
 use crate::deployment::ledger::Role;
@@ -83,8 +83,8 @@ async fn demand_aid(country: &mut Country, province: &str) {
     panic!("too few bills in province {province} had aid");
 }
 
-/// Settles a bill of somebody who has a quota, in this province or in any, or else lets a donor grant one. The till checks the
-/// aid to the fen.
+/// Settles a bill of somebody who has a quota, in this province or in any, or else lets a donor grant one.
+/// The till checks the aid to the fen.
 pub async fn serve_patient(country: &mut Country, province: Option<&str>) {
     country.story.begin_step();
     if let Some((patient, _)) =

@@ -1,5 +1,5 @@
-//! All nodes are lost, and the backup lacks the last work of the counters and the tills. The provinces do what `docs/catch-up.md`
-//! says, while the tills go on. No settings file changes.
+//! All nodes are lost, and the backup lacks the last work of the counters and the tills. The provinces do
+//! what `docs/catch-up.md` says, while the tills go on. No settings file changes.
 
 pub mod desks;
 
@@ -94,8 +94,8 @@ async fn catching_up(country: &Country) -> Vec<String> {
     items(&found["restore"]["catching_up"]).iter().map(|province| text(province).to_owned()).collect()
 }
 
-/// The tills of a province go on before it has entered anything again. New bills are settled, and may take the quota of
-/// lost ones. Patients come back with the lost bills.
+/// The tills of a province go on before it has entered anything again. New bills are settled, and may take
+/// the quota of lost ones. Patients come back with the lost bills.
 async fn work_while_catching_up(country: &mut Country, province: &str, new: &[Row]) {
     let is_open = catching_up(country).await.iter().any(|open| open == province);
     country.ensure(is_open, "the province must be catching up");
@@ -167,7 +167,8 @@ fn aided_rows(country: &Country) -> Vec<Row> {
     rows
 }
 
-/// The platform that calls the ledger sends the bills again that it has changed since the backup, those that free quota first.
+/// The platform that calls the ledger sends the bills again that it has changed since the backup, those that
+/// free quota first.
 async fn resend(country: &mut Country, province: &str, before: &BTreeMap<String, AidRow>) {
     let mut changed = Vec::from_iter(country.integrated().bills.clone());
     changed.retain(|(number, row)| before.get(number).is_none_or(|old| old.revision != row.revision));
@@ -192,15 +193,16 @@ async fn resend(country: &mut Country, province: &str, before: &BTreeMap<String,
     }
 }
 
-/// True if the ledger pays a bill. The grants do not say whether a refund can be undone after its quota was reduced.
+/// True if the ledger pays a bill. The grants do not say whether a refund can be undone after its quota was
+/// reduced.
 async fn is_paid(country: &Country, row: &Row) -> bool {
     let path = format!("/v1/institutions/{}/payments/{}", row.code, row.bill());
     let found = country.read(&Role::Nation, &path).await;
     items(&found["payments"]).iter().any(|payment| sum(&payment["legs"], "refunded") == 0)
 }
 
-/// Notes the time of the refund of a cancellation that replaces a reversed one. It is that of the old refund, if the
-/// quota cannot give the money again.
+/// Notes the time of the refund of a cancellation that replaces a reversed one. It is that of the old refund,
+/// if the quota cannot give the money again.
 async fn note_refund_time(country: &mut Country, row: &Row) {
     let path = format!("/v1/institutions/{}/payments/{}", row.code, row.bill());
     let found = country.read(&Role::Nation, &path).await;
@@ -210,7 +212,8 @@ async fn note_refund_time(country: &mut Country, row: &Row) {
     country.hospitals[hospital].earlier_refunds.insert(row.setl_id.clone(), at);
 }
 
-/// A province enters the rows that its tills have made or reversed since the backup, which had the rows `before`.
+/// A province enters the rows that its tills have made or reversed since the backup, which had the rows
+/// `before`.
 async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     let after = aided_rows(country);
     let only_in = |rows: &[Row], others: &[Row]| -> Vec<Row> {
@@ -273,7 +276,8 @@ async fn reenter(country: &mut Country, province: &str, before: &[Row]) {
     read_answers(country).await;
 }
 
-/// Notes settlements and cancellations in their order. Returns the rows of the bills that the quotas do not cover.
+/// Notes settlements and cancellations in their order. Returns the rows of the bills that the quotas do not
+/// cover.
 async fn note_rows<'a>(country: &mut Country, mut rows: Vec<&'a Row>) -> Vec<&'a Row> {
     let mut uncovered = BTreeSet::new();
     for row in &rows {

@@ -146,8 +146,8 @@ impl Run {
         clearing::clear(&mut self.country, month).await;
         judge::compare_banks(&self.country, &told);
         appeals::win_all(&mut self.country).await;
-        // The first round ends the former insurances, and the second begins the present ones. That may end the last
-        // relation of a donor between jobs, for whom there is a third.
+        // The first round ends the former insurances, and the second begins the present ones. That may end
+        // the last relation of a donor between jobs, for whom there is a third.
         for _ in 0..3 {
             exports::catch_up(&mut self.country).await;
         }

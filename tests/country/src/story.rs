@@ -70,7 +70,8 @@ impl Story {
         self.lines.push(Line { step: self.step, day, subject: self.subject.clone(), text });
     }
 
-    /// The last lines that concern a subject. For a bill, these are its own lines, and the last ones before their end.
+    /// The last lines that concern a subject. For a bill, these are its own lines, and the last ones before
+    /// their end.
     pub fn about(&self, subject: &Subject) -> String {
         let is_of_bill = |line: &Line| subject.bill.is_some() && line.subject.bill == subject.bill;
         let end = self.lines.iter().rposition(is_of_bill).map_or(self.lines.len(), |last| last + 1);

@@ -74,8 +74,8 @@ pub struct Format<'a> {
     pub fix_checksums: Option<FixChecksums<'a>>,
     /// The number of inputs: [`INPUTS`], or fewer if the decoder is slow.
     pub inputs: u64,
-    /// The further memory that each byte of an input may take. It is 0, unless a library reads whole lists that come
-    /// from a trusted source: a node's answer, or the operator's settings.
+    /// The further memory that each byte of an input may take. It is 0, unless a library reads whole lists
+    /// that come from a trusted source: a node's answer, or the operator's settings.
     pub memory_per_byte: u64,
 }
 

@@ -42,8 +42,8 @@ pub fn check(surface: &str, names: impl IntoIterator<Item = String>) {
     );
 }
 
-/// Cargo, for a test that must build something. It gets none of the variables that cargo has set for the test: build
-/// scripts watch them, so both this cargo and the next one would compile their libraries again.
+/// Cargo, for a test that must build something. It gets none of the variables that cargo has set for the
+/// test: build scripts watch them, so both this cargo and the next one would compile their libraries again.
 pub fn cargo() -> Command {
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     for (name, _) in env::vars_os() {

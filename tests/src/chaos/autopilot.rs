@@ -16,7 +16,8 @@ const QUICK: &str = "--replace-after=3s";
 /// With this time, the autopilot only finishes interrupted changes.
 const PATIENT: &str = "--replace-after=1h";
 const STEADY: &str = "--steady-for=1s";
-/// The faults whose victim may lose its vote. The others change the voters themselves, or go on with their victim as a voter.
+/// The faults whose victim may lose its vote. The others change the voters themselves, or go on with their
+/// victim as a voter.
 const REPLACING_FAULTS: [Fault; 11] = [
     Fault::KillLeader,
     Fault::KillFollower,
@@ -32,7 +33,8 @@ const REPLACING_FAULTS: [Fault; 11] = [
 ];
 
 impl Nemesis {
-    /// Runs a fault while the autopilot is on and a learner stands by. Afterwards, the same nodes vote as before.
+    /// Runs a fault while the autopilot is on and a learner stands by. Afterwards, the same nodes vote as
+    /// before.
     pub(super) async fn run_fault_with_autopilot(&mut self, fault: Fault) {
         if self.permanent_learner().is_none() {
             self.join_learner().await;
@@ -63,8 +65,8 @@ impl Nemesis {
         }
     }
 
-    /// Kills a voter, and then the leader that replaces it. The next leader must finish that. The lead must go to the
-    /// new voter, which is preferred, and the old one must come back as a learner.
+    /// Kills a voter, and then the leader that replaces it. The next leader must finish that. The lead must
+    /// go to the new voter, which is preferred, and the old one must come back as a learner.
     pub(super) async fn replace_voter(&mut self) -> FaultResult {
         let status = self.scenario.cluster.status(FULL_JOURNAL_NODE).await.unwrap_or_default();
         if status.warnings().any(|warning| warning == Warning::Disk) {
@@ -102,7 +104,8 @@ impl Nemesis {
         Ok(())
     }
 
-    /// Slows the links down, and restarts the leader as soon as the learner has its vote, unless the change is over by then.
+    /// Slows the links down, and restarts the leader as soon as the learner has its vote, unless the change
+    /// is over by then.
     async fn kill_leader_in_replacement(&mut self, learner: usize) {
         let cluster = &self.scenario.cluster;
         let all = cluster.running();

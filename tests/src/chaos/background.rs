@@ -45,9 +45,8 @@ impl Drop for PausedNode<'_> {
 }
 
 impl Nemesis {
-    /// Makes sure that the active fault meets an election, a missing node and a membership change.
-    /// Skips those that it has already met in this pass. `among` are nodes that run and reach one
-    /// another.
+    /// Makes sure that the active fault meets an election, a missing node and a membership change. Skips
+    /// those that it has already met in this pass. `among` are nodes that run and reach one another.
     pub async fn background_faults(&self, fault: Fault, among: &[usize]) {
         if !self.has_met(fault, Phase::Electing) {
             self.hand_over(among).await;

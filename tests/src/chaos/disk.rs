@@ -1,4 +1,5 @@
-//! Disk faults: a full disk, corrupt files, and syncs that are slow, hang, fail or lie. In a blink, reads fail too.
+//! Disk faults: a full disk, corrupt files, and syncs that are slow, hang, fail or lie. In a blink, reads
+//! fail too.
 
 use super::fault::Fault;
 use super::nemesis::{FaultResult, KEEP_ENTRIES, Nemesis, SERVE_TIMEOUT};
@@ -103,8 +104,8 @@ impl Nemesis {
         Ok(())
     }
 
-    /// Flips bytes in the files of a stopped node, or makes them unreadable, until it notices one. The node is cut off
-    /// meanwhile, because its old files are restored afterwards. So it must promise nothing in
+    /// Flips bytes in the files of a stopped node, or makes them unreadable, until it notices one. The node
+    /// is cut off meanwhile, because its old files are restored afterwards. So it must promise nothing in
     /// between.
     pub(super) async fn file_flip(&mut self) -> FaultResult {
         let node_index = self.random_follower().await;
@@ -153,7 +154,8 @@ impl Nemesis {
         Ok(())
     }
 
-    /// Returns true if a node notices a flipped byte: it refuses to serve, waits for other nodes, or reports a repair.
+    /// Returns true if a node notices a flipped byte: it refuses to serve, waits for other nodes, or reports
+    /// a repair.
     async fn notices_flip(&mut self, node_index: usize, flip: &str) -> bool {
         let log = self.scenario.cluster.stderr_path(node_index);
         let waits =
@@ -185,7 +187,8 @@ impl Nemesis {
         status.is_some_and(|status| status.warnings().any(|warning| warning == Warning::Repair))
     }
 
-    /// Kills all nodes. A majority of the logs then ends in a torn write, and each has a flipped bit or a bad sector.
+    /// Kills all nodes. A majority of the logs then ends in a torn write, and each has a flipped bit or a bad
+    /// sector.
     pub(super) async fn damaged_logs(&mut self) -> FaultResult {
         let runner = bad_sector::runner(self.scenario.cluster.path())?;
         let all = self.scenario.cluster.running();
@@ -234,7 +237,8 @@ impl Nemesis {
 
     /// Slows all disks down. Payments must go on, also after the leader is killed.
     pub(super) async fn slow_disks(&mut self) -> FaultResult {
-        // Two syncs must fit into the load's short timeout. Callers that time out connect anew, and would swamp the proxy.
+        // Two syncs must fit into the load's short timeout. Callers that time out connect anew, and would
+        // swamp the proxy.
         let delay_ms = self.rng.random_range(300..=800);
         let inject = format!("inject=fsync,fdatasync:delay_exit={delay_ms}ms");
         let all = self.scenario.cluster.running();

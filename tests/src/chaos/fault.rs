@@ -64,7 +64,8 @@ pub enum Fault {
     HungDisk,
     /// Fail a sync of a node.
     FailedSync,
-    /// Fail the syncs of all nodes until most have stopped, and then the reads of their next start. Once, let such reads hang.
+    /// Fail the syncs of all nodes until most have stopped, and then the reads of their next start. Once, let
+    /// such reads hang.
     Blink,
     /// Let syncs of a node succeed without being made, and then kill it.
     LyingSync,

@@ -74,7 +74,8 @@ impl Nemesis {
         }
     }
 
-    /// Lets many callers send one batch after another, through all nodes. Each batch must be decided in the end.
+    /// Lets many callers send one batch after another, through all nodes. Each batch must be decided in the
+    /// end.
     pub(super) async fn overload(&mut self) -> FaultResult {
         let all = self.scenario.cluster.running();
         let _active = self.monitor.activate(Fault::Overload, self.monitor.phases());

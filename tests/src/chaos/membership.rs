@@ -15,8 +15,7 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
-/// The delay of messages during a membership change. It leaves time to kill the leader in the
-/// middle.
+/// The delay of messages during a membership change. It leaves time to kill the leader in the middle.
 pub const CHANGE_DELAY: Duration = Duration::from_millis(60);
 /// The maximum number of attempts to kill a leader in the middle of a change.
 const MAX_ATTEMPTS: u32 = 6;
@@ -77,8 +76,7 @@ impl Nemesis {
             let contact = others[0];
             let all = self.scenario.cluster.running();
 
-            // Doubles the delay from the second attempt on, for changes that are too quick to be
-            // seen.
+            // Doubles the delay from the second attempt on, for changes that are too quick to be seen.
             self.proxy.set(&from_to(&all, &all), Rule::Delay(CHANGE_DELAY * attempt.min(2)));
             let running = self.start_command(contact, &[command, &id]);
             let half_done = wait_for(SERVE_TIMEOUT, format!("{command} {id} to begin"), async || {
@@ -123,8 +121,7 @@ impl Nemesis {
         self.scenario.cluster.node_indexes().into_iter().find(|node_index| *node_index >= VOTERS)
     }
 
-    /// Adds a machine as a learner, and waits until it has caught up. The leader may change
-    /// meanwhile.
+    /// Adds a machine as a learner, and waits until it has caught up. The leader may change meanwhile.
     pub(super) async fn join_learner(&mut self) -> usize {
         let node_index = self.scenario.cluster.add_node();
         let phases = self.monitor.phases();
@@ -273,8 +270,7 @@ impl Nemesis {
         Ok(())
     }
 
-    /// Demotes a voter, perhaps the leader, kills the leader in the middle, and promotes the voter
-    /// again.
+    /// Demotes a voter, perhaps the leader, kills the leader in the middle, and promotes the voter again.
     pub(super) async fn demote(&mut self) -> FaultResult {
         let mut voters: Vec<usize> = (0..VOTERS).collect();
         voters.retain(|node_index| *node_index != FULL_JOURNAL_NODE);
@@ -290,9 +286,8 @@ impl Nemesis {
         Ok(())
     }
 
-    /// Removes a voter that is cut off and never learns of it, and kills the leader at about the
-    /// same time. Then reconnects the voter. The fault is active once the node is no longer a
-    /// member.
+    /// Removes a voter that is cut off and never learns of it, and kills the leader at about the same time.
+    /// Then reconnects the voter. The fault is active once the node is no longer a member.
     pub(super) async fn remove(&mut self) -> FaultResult {
         let node_index = self.join_learner().await;
         let id = self.scenario.cluster.nodes[node_index].id;

@@ -1,5 +1,4 @@
-//! Watches the phase of the cluster. It polls the nodes' status several times a second, without the
-//! proxy.
+//! Watches the phase of the cluster. It polls the nodes' status several times a second, without the proxy.
 
 use super::fault::{Fault, FaultCoverage};
 use crate::sim::coverage::Phase;
@@ -97,8 +96,7 @@ impl Monitor {
         succeeded
     }
 
-    /// The current phases. Read them before injecting a fault, because dead and paused nodes report
-    /// nothing.
+    /// The current phases. Read them before injecting a fault, because dead and paused nodes report nothing.
     pub fn phases(&self) -> ClusterPhases {
         *self.shared.phases.lock()
     }

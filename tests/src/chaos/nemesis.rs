@@ -29,8 +29,7 @@ const EFFECT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const FAULT_TIMEOUT: Duration = Duration::from_secs(600);
 /// The maximum time until the cluster serves again.
 pub const SERVE_TIMEOUT: Duration = Duration::from_secs(60);
-/// The log entries kept after a snapshot. There are few, so that a node that was cut off needs a
-/// snapshot.
+/// The log entries kept after a snapshot. There are few, so that a node that was cut off needs a snapshot.
 pub const KEEP_ENTRIES: u64 = 100;
 /// The node that always has a complete journal, because it is never away for long.
 pub const FULL_JOURNAL_NODE: usize = 0;
@@ -228,8 +227,7 @@ impl Nemesis {
             .await;
     }
 
-    /// Runs `work` while the proxy's rules apply. The fault is active as soon as a rule has taken
-    /// effect.
+    /// Runs `work` while the proxy's rules apply. The fault is active as soon as a rule has taken effect.
     pub async fn with_network_fault<T>(&self, fault: Fault, work: impl Future<Output = T>) -> T {
         let before = self.proxy.effects();
         let mut active = None;

@@ -100,8 +100,7 @@ impl Nemesis {
         self.majority_serves(Fault::Split, &majority).await
     }
 
-    /// Waits until the majority has elected a leader and serves, and then for the background
-    /// faults.
+    /// Waits until the majority has elected a leader and serves, and then for the background faults.
     async fn majority_serves(&mut self, fault: Fault, majority: &[usize]) -> FaultResult {
         self.with_network_fault(fault, async {
             self.check_liveness(fault, majority, self.wait_for_leader_among(majority)).await;

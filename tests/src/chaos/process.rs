@@ -125,8 +125,7 @@ impl Nemesis {
             self.background_faults(Fault::PauseLeader, &others).await;
             drop(active);
             self.scenario.cluster.resume(leader);
-            // The old leader still believes that it leads. Sometimes the next one is paused at
-            // once.
+            // The old leader still believes that it leads. Sometimes the next one is paused at once.
             sleep(Duration::from_millis(self.rng.random_range(0..500))).await;
         }
         Ok(())

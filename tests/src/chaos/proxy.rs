@@ -217,7 +217,8 @@ impl ProxyState {
         callers: Callers,
     ) {
         let SocketAddr::V4(listen_address) = listen_address else { return };
-        // Everybody dials a dead node again and again, and finding a dialer takes milliseconds of processor time.
+        // Everybody dials a dead node again and again, and finding a dialer takes milliseconds of processor
+        // time.
         let Ok(mut upstream) = TcpStream::connect(target).await else { return };
         let Some(from) = self.find_dialer(&stream, listen_address, callers).await else { return };
         let link = Link { from, to: LinkEnd::Node(node_index) };

@@ -119,8 +119,7 @@ impl SimClients {
         }
     }
 
-    /// Makes a linearizable read of the same record, and records it. Returns false if there was no
-    /// answer.
+    /// Makes a linearizable read of the same record, and records it. Returns false if there was no answer.
     pub async fn read(&self, id: NodeId, record: ReadValue) -> bool {
         let invoked = self.trace.now();
         let read = async {

@@ -52,8 +52,7 @@ pub struct Sim {
     /// Go on after a failing seed
     #[arg(long)]
     go_on: bool,
-    /// Fail if a fault never took effect in one of the cluster's phases, even with twice the number
-    /// of seeds
+    /// Fail if a fault never took effect in one of the cluster's phases, even with twice the number of seeds
     #[arg(long)]
     strict: bool,
 }

@@ -57,8 +57,8 @@ pub struct SimConfig {
     pub has_blinks: bool,
     /// The times of the autopilot, in those seeds that turn it on.
     pub autopilot: Option<AutopilotTimes>,
-    /// True if bills are sent as revisions, and accounts are held externally. The other seeds pay with `settle` from
-    /// accounts in the ledger.
+    /// True if bills are sent as revisions, and accounts are held externally. The other seeds pay with
+    /// `settle` from accounts in the ledger.
     pub has_revisions: bool,
     /// The time between two calls of a client.
     pub think_time: DurationRange,

@@ -1,10 +1,9 @@
 //! A simulated disk on top of a real folder. It knows the durable data, and simulates the loss of
 //! the rest in a power cut.
 //!
-//! Nodes write real files, but report each sync instead of making it. A crash copies the folder in
-//! a state that the power cut may have left. Unsynced data may be there, missing, cut short, or
-//! zeros. Without a sync of its folder, a new file may be missing, and a replaced or removed one
-//! may be back.
+//! Nodes write real files, but report each sync instead of making it. A crash copies the folder in a state
+//! that the power cut may have left. Unsynced data may be there, missing, cut short, or zeros. Without a sync
+//! of its folder, a new file may be missing, and a replaced or removed one may be back.
 //!
 //! If a sync failed because the disk was full, a random part of its data is on the disk. That holds
 //! after kill -9 too.

@@ -1,8 +1,9 @@
 //! The nemesis of the simulation. It injects one random fault after another: crashes, partitions,
 //! full disks and clock skew.
 //!
-//! `damage` has the corruption and loss of disks, `membership` the membership changes, `lasting`
-//! the faults that last while every process runs, `blink` the passing errors of disks, and `minority` the faults that never end.
+//! `damage` has the corruption and loss of disks, `membership` the membership changes, `lasting` the faults
+//! that last while every process runs, `blink` the passing errors of disks, and `minority` the faults that
+//! never end.
 
 mod blink;
 mod damage;
@@ -64,8 +65,7 @@ pub struct ClockChange {
     pub node: NodeId,
     /// The leader's term.
     pub term: u64,
-    /// The last index of its log at the time of the change. The leader stamps all later entries of
-    /// this term.
+    /// The last index of its log at the time of the change. The leader stamps all later entries of this term.
     pub last_log: u64,
     pub fault: FaultEffect,
     /// The phase of the cluster at the time of the change.
@@ -104,8 +104,7 @@ impl FaultInjector {
 
     async fn inject(self: &Arc<Self>, action: FaultAction, rng: &mut SmallRng) {
         if matches!(action, FaultAction::Kill | FaultAction::KillLeader | FaultAction::PowerCut) {
-            // Timers fire in the first round of an instant. Work that messages cause happens in
-            // later rounds.
+            // Timers fire in the first round of an instant. Work that messages cause happens in later rounds.
             for _ in 0..rng.random_range(0..MAX_CRASH_ROUNDS) {
                 scheduler::yield_round().await;
             }

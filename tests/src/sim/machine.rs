@@ -130,8 +130,7 @@ struct MachineDisk {
     /// Set once the disk has hung.
     has_hung: bool,
     space: DiskSpace,
-    /// Set after a failed log sync. raft-log stops its sync thread then, so all later syncs fail
-    /// too.
+    /// Set after a failed log sync. raft-log stops its sync thread then, so all later syncs fail too.
     log_failed: bool,
     /// Set once any sync has failed.
     was_full: bool,

@@ -8,14 +8,12 @@
 //! * [`net`] is the simulated network.
 //! * [`nodes`] starts, crashes and restarts nodes.
 //! * [`faults`] is the nemesis, which injects the [`actions`]. [`coverage`] counts their effects.
-//! * [`clients`] send the [`workload`]. [`trace`] records their history and everything else that
-//!   happens.
+//! * [`clients`] send the [`workload`]. [`trace`] records their history and everything else that happens.
 //! * [`checker`] has the invariants that only a simulation can check.
 //! * [`shrink`] finds the smallest [`reduction`] of a failing seed.
 //! * [`command`] is the command line.
 //!
-//! A seed replays exactly only while the order of random draws, spawned tasks and awaits stays the
-//! same.
+//! A seed replays exactly only while the order of random draws, spawned tasks and awaits stays the same.
 
 pub mod actions;
 pub mod checker;

@@ -67,8 +67,7 @@ pub struct SimNode {
     pub down_until: Option<Instant>,
     /// True from a flipped bit until the node has caught up.
     pub damaged: bool,
-    /// Flipped bits that may have been on the disk at the last start. The node may find them much
-    /// later.
+    /// Flipped bits that may have been on the disk at the last start. The node may find them much later.
     pub flips: Vec<FlippedBit>,
     /// The id of its first data directory.
     instance: Instance,

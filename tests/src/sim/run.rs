@@ -2,10 +2,11 @@
 //!
 //! 1. The cluster is formed, and the ledger gets its fixture.
 //! 2. Clients send the workload while the nemesis injects faults.
-//! 3. A majority of the voters is healed, and must decide payments (`minority`). Then all faults are healed, and the cluster must
-//!    recover (`recovery`).
-//! 4. It must stay live under one lasting fault (`liveness`), and lose nothing in a `blink` of its disks. With the `autopilot`, it must replace a dead voter.
-//!    A payment must survive a membership change during a partition, and a loss of data (`split_change`).
+//! 3. A majority of the voters is healed, and must decide payments (`minority`). Then all faults are healed,
+//!    and the cluster must recover (`recovery`).
+//! 4. It must stay live under one lasting fault (`liveness`), and lose nothing in a `blink` of its disks.
+//!    With the `autopilot`, it must replace a dead voter. A payment must survive a membership change during a
+//!    partition, and a loss of data (`split_change`).
 //! 5. The checkers compare the history, the log and all nodes with a reference ledger (`report`).
 //!
 //! The tasks in `observer` run beside all phases.

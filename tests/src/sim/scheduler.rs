@@ -1,11 +1,10 @@
 //! A deterministic scheduler. It runs the tasks of all simulated nodes in one thread, in an order
 //! that depends only on the seed.
 //!
-//! tokio's own scheduler is not deterministic (`watch` wakes its receivers in random order). Here
-//! the seed shuffles the ready tasks in each round. Time is tokio's paused clock, which jumps to
-//! the next timer when no task is ready. A crash drops all tasks of a machine between two polls.
-//! Tasks may wake each other for several rounds within one instant. A fault waits for a later round
-//! with [`yield_round`].
+//! tokio's own scheduler is not deterministic (`watch` wakes its receivers in random order). Here the seed
+//! shuffles the ready tasks in each round. Time is tokio's paused clock, which jumps to the next timer when
+//! no task is ready. A crash drops all tasks of a machine between two polls. Tasks may wake each other for
+//! several rounds within one instant. A fault waits for a later round with [`yield_round`].
 
 use futures::future::BoxFuture;
 use node::host::{self, SimulatedMachine};

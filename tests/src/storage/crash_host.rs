@@ -69,8 +69,7 @@ pub struct CrashImage<'a> {
     pub loss: Loss,
     /// The kind of the last file operation, if the crash was not at a sync.
     pub operation: Option<&'static str>,
-    /// The path that was synced or changed, relative to the storage. Empty for the storage's own
-    /// folder.
+    /// The path that was synced or changed, relative to the storage. Empty for the storage's own folder.
     pub place: &'a Path,
 }
 
@@ -161,9 +160,8 @@ impl CrashHostState {
         let Some(watcher) = &mut self.watcher else { return };
         let recorded = watcher.take().expect("the folder is looked at");
         let Some(mut on_image) = self.on_image.take() else { return };
-        // The moment after the last operation is the next crash point, but the middle of that
-        // operation is not. Purges get more images, because they are rare and have no crash points
-        // within.
+        // The moment after the last operation is the next crash point, but the middle of that operation is
+        // not. Purges get more images, because they are rare and have no crash points within.
         let max_images = if self.promises.is_purging { 4 * self.random_images } else { self.random_images };
         for _ in 0..max_images.min(recorded.operations.len() as u32) {
             let done = self.rng.random_range(1..=recorded.operations.len());

@@ -1,5 +1,5 @@
-//! Flips bits in the files of a closed storage, or empties them. Each must be reported with its file, repaired with
-//! a report, or harmless.
+//! Flips bits in the files of a closed storage, or empties them. Each must be reported with its file,
+//! repaired with a report, or harmless.
 
 use crate::corruption;
 use crate::storage::check::{CheckError, check};
@@ -21,8 +21,7 @@ pub struct FlipCounts {
     pub harmless: u64,
 }
 
-/// The kind of a file, even while it has a temporary name: its folder, or a certain file of a
-/// folder.
+/// The kind of a file, even while it has a temporary name: its folder, or a certain file of a folder.
 pub fn file_kind(relative: &Path) -> String {
     let name = relative.to_string_lossy();
     match relative.components().next() {

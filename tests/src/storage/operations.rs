@@ -1,6 +1,5 @@
-//! Records the file operations in a folder in their order, and restores the folder as it was
-//! between two of them. Kill -9 leaves such a state, and so does a power cut on a disk that keeps
-//! the order.
+//! Records the file operations in a folder in their order, and restores the folder as it was between two of
+//! them. Kill -9 leaves such a state, and so does a power cut on a disk that keeps the order.
 //!
 //! inotify reports that a file was written to, but not how much. So between two writes a file may
 //! have any length in between. The recorded operations must explain the difference between two

@@ -1,4 +1,5 @@
-//! A rule has a bug. Reads survive it, a payment stops all nodes, and the page's procedure brings payments back.
+//! A rule has a bug. Reads survive it, a payment stops all nodes, and the page's procedure brings payments
+//! back.
 
 use super::{Acknowledged, Machines, PERSON, TIMEOUT, VOTERS, index_of, line, wait_for_leader};
 use client::v1::{FindPaymentRequest, query_client::QueryClient};
@@ -59,7 +60,8 @@ async fn stopped_at(machines: &mut Machines) -> u64 {
     hint.split(' ').next().and_then(|index| index.parse().ok()).expect("an index")
 }
 
-/// The recovered cluster loses a log, whose indexes are very high. Those that follow it still know of the bug.
+/// The recovered cluster loses a log, whose indexes are very high. Those that follow it still know of the
+/// bug.
 async fn survive_further_faults(machines: &mut Machines) {
     machines.kill(&[VOTERS[2]]);
     for (file, _) in tests::corruption::files(&machines.path(VOTERS[2], "/var/lib/gongji/1/log")) {

@@ -1,4 +1,5 @@
-//! The procedures of the operator's table that need no new cluster: a failed backup, a full disk, a dead host and a stolen key.
+//! The procedures of the operator's table that need no new cluster: a failed backup, a full disk, a dead host
+//! and a stolen key.
 
 use super::{Machines, OFFICE, TIMEOUT, VOTERS, line, wait_for_leader};
 use std::fs;

@@ -1,4 +1,5 @@
-//! No cancellation gets past the ledger unnoticed: by a redirect, in a form that only others read, or at the platform itself.
+//! No cancellation gets past the ledger unnoticed: by a redirect, in a form that only others read, or at the
+//! platform itself.
 
 use super::books::{Hospital, Row};
 use super::hospital::{HOSPITAL, gateway_for, message, outstanding_aid};

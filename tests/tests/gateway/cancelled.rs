@@ -72,7 +72,8 @@ fn a_reversal_spares_the_cancellation_of_another_message() {
     });
 }
 
-/// Two gateways get the same message, or the message and its reversal. One is held up on its way to the platform.
+/// Two gateways get the same message, or the message and its reversal. One is held up on its way to the
+/// platform.
 #[test]
 fn copies_at_two_gateways_cost_no_donor_money() {
     run(async |_| {
@@ -195,8 +196,8 @@ fn a_repeated_cancellation_can_be_reversed() {
     });
 }
 
-/// A hospital settles again, cancels, and reverses the cancellations, in any order and at the same time. Each message
-/// takes one of three gateways.
+/// A hospital settles again, cancels, and reverses the cancellations, in any order and at the same time. Each
+/// message takes one of three gateways.
 #[test]
 fn messages_at_the_same_time_leave_both_books_equal() {
     run(async |seed| {

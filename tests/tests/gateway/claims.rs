@@ -1,4 +1,5 @@
-//! A claim (3203) reaches the platform without its aid, or not at all. The area pays that aid by the statement.
+//! A claim (3203) reaches the platform without its aid, or not at all. The area pays that aid by the
+//! statement.
 
 use super::books::Hospital;
 use super::hospital::{HOSPITAL, settings, started};
@@ -25,7 +26,8 @@ struct Sent {
 }
 
 impl Hospital {
-    /// Sends a claim with these fields through a new gateway. The platform refuses every message if it `is_busy`.
+    /// Sends a claim with these fields through a new gateway. The platform refuses every message if it
+    /// `is_busy`.
     async fn claim(&self, more_settings: &str, mut claim: Value, is_busy: bool) -> Sent {
         let arrived = Arc::new(Mutex::new(Vec::new()));
         let claims = arrived.clone();

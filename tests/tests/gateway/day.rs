@@ -1,6 +1,7 @@
-//! A day of five hospitals whose programs follow different habits, with two agencies, three kinds of insurance, equal
-//! fees, and bills on both sides of midnight. Two gateways, the nodes and the platform are killed or slow at random, and
-//! once the ledger is out of reach. At the end, the books of all hospitals, of the platform and of the ledger agree.
+//! A day of five hospitals whose programs follow different habits, with two agencies, three kinds of
+//! insurance, equal fees, and bills on both sides of midnight. Two gateways, the nodes and the platform are
+//! killed or slow at random, and once the ledger is out of reach. At the end, the books of all hospitals, of
+//! the platform and of the ledger agree.
 
 use super::books::{Row, groups};
 use super::hospital::{aid, enrol, killed_after, settings, started};
@@ -103,7 +104,8 @@ impl Window<'_> {
         self.institution.starts_with('P')
     }
 
-    /// The number of a transaction at this kind of institution: a forecast, a settlement, or its cancellation.
+    /// The number of a transaction at this kind of institution: a forecast, a settlement, or its
+    /// cancellation.
     fn infno(&self, outpatient: &'static str) -> &'static str {
         match (self.is_pharmacy(), outpatient) {
             (true, "2206") => "2101",
@@ -126,7 +128,8 @@ impl Window<'_> {
             if self.deployment.used.lock().insert([msgid.clone(), patient.to_owned()]) {
                 return msgid;
             }
-            // The next second brings new ids. All windows wait, so that every program stays open during all faults.
+            // The next second brings new ids. All windows wait, so that every program stays open during all
+            // faults.
             std::thread::sleep(Duration::from_millis(5));
         }
     }
@@ -250,8 +253,8 @@ impl Window<'_> {
         (info["setl_id"].as_str().unwrap_or_default().to_owned(), amounts)
     }
 
-    /// Compares the hospital's book with the platform's through the gateway: the sums of each class, agency and day
-    /// (3201), those of both days (3203), and the rows of each day (3202).
+    /// Compares the hospital's book with the platform's through the gateway: the sums of each class, agency
+    /// and day (3201), those of both days (3203), and the rows of each day (3202).
     async fn compare(&mut self, book: &[Entry]) {
         let rows: Vec<Row> = book.iter().flat_map(|entry| entry.rows.clone()).collect();
         let [first, last] = self.deployment.days.clone();

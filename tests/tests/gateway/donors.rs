@@ -1,4 +1,5 @@
-//! "No donors" comes only from a node that can know it, and an old answer counts only if there is no better one.
+//! "No donors" comes only from a node that can know it, and an old answer counts only if there is no better
+//! one.
 
 use super::books::{Hospital, Row};
 use super::hospital::{enrol, gateway_for};

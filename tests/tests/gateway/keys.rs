@@ -1,4 +1,5 @@
-//! A gateway whose pseudonymisation key the ledger does not have stays in service, and says what it cannot do.
+//! A gateway whose pseudonymisation key the ledger does not have stays in service, and says what it cannot
+//! do.
 
 use super::books::{Hospital, Row};
 use super::hospital::{gateway_for, message};

@@ -375,7 +375,8 @@ pub fn style(institution: &str) -> Numbers {
     }
 }
 
-/// Divides a fee: half for the fund, a tenth of the rest for the own account, nothing for the fund at a pharmacy.
+/// Divides a fee: half for the fund, a tenth of the rest for the own account, nothing for the fund at a
+/// pharmacy.
 fn bill(institution: &str, msgid: &str, data: &Value, setl_id: String, day: &str) -> Settlement {
     let text = |name: &str, usual: &str| data[name].as_str().unwrap_or(usual).to_owned();
     let class = if text("med_type", "11").starts_with('1') { "11" } else { "99" };

@@ -188,7 +188,8 @@ fn a_recovered_settlement_is_cancelled_or_reversed_without_cash() {
             agency.call(recover).send().await.expect("answered").done().expect("recovered");
 
             let reversal = json!({"psn_no": "PSNTEST-ID-1", "omsgid": original, "oinfno": "2207"});
-            // This one leads to another request id. The payment is found by its reference, as it is after a day.
+            // This one leads to another request id. The payment is found by its reference, as it is after a
+            // day.
             let by_reference = json!({"psn_no": "PSNTEST-ID-1", "omsgid": original, "oinfno": "2304"});
             let (infno, data) =
                 &[("2208", row.cancellation_data()), ("2601", reversal), ("2601", by_reference)][way];
@@ -202,7 +203,8 @@ fn a_recovered_settlement_is_cancelled_or_reversed_without_cash() {
                 let cancellation = Row::of(&serde_json::from_str(&answer).expect("JSON"));
                 assert_eq!(cancellation.aid().abs(), row.aid(), "{answer}");
 
-                // The settlement stands again, with all its aid. The till must not take cash for what was recovered.
+                // The settlement stands again, with all its aid. The till must not take cash for what was
+                // recovered.
                 let reversal = json!({"psn_no": "PSNTEST-ID-1", "omsgid": msgid, "oinfno": "2208"});
                 let answer = send(&hospital.gateway, &message("2601", &hospital.msgid(), &reversal)).await;
                 assert!(answer.contains(r#""infcode":0"#) && !answer.contains("现金"), "{answer}");

@@ -43,7 +43,8 @@ struct Settlement {
 /// A platform for some gateways.
 #[derive(Clone, Debug, Default)]
 pub struct Platform {
-    /// The settlements by the ids of their messages. Reversed messages that had not arrived have an empty one.
+    /// The settlements by the ids of their messages. Reversed messages that had not arrived have an empty
+    /// one.
     settlements: Arc<Mutex<BTreeMap<String, Settlement>>>,
     /// Each message to the path `/late` waits for a notice.
     pub late: Arc<Notify>,

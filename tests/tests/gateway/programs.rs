@@ -1,5 +1,6 @@
-//! Seven programs of hospitals and pharmacies get through a day, in a sandbox and in front of a platform. They differ in the
-//! form of their messages, in the messages of their day, and in the way in which they compare their books.
+//! Seven programs of hospitals and pharmacies get through a day, in a sandbox and in front of a platform.
+//! They differ in the form of their messages, in the messages of their day, and in the way in which they
+//! compare their books.
 
 use super::books::{Row, groups};
 use super::hospital::{HOSPITAL, enrol, settings, started};

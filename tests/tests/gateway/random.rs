@@ -1,5 +1,5 @@
-//! Random messages with few patients, few ids and odd amounts, as no hospital would send them. Whatever the gateway
-//! answers, its sums hold, nobody gets back cash, and nobody hears of another patient's aid.
+//! Random messages with few patients, few ids and odd amounts, as no hospital would send them. Whatever the
+//! gateway answers, its sums hold, nobody gets back cash, and nobody hears of another patient's aid.
 
 use super::hospital::{HOSPITAL, enrol, gateway_for, message};
 use super::national::{National, fen};

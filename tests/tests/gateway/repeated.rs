@@ -1,4 +1,5 @@
-//! The platform refuses a cancellation because it has cancelled the settlement before. The aid then goes back.
+//! The platform refuses a cancellation because it has cancelled the settlement before. The aid then goes
+//! back.
 
 use super::books::{Hospital, Row};
 use super::hospital::{message, outstanding_aid};
@@ -6,7 +7,8 @@ use serde_json::json;
 use tests::harness::run;
 
 impl Hospital {
-    /// Cancels a settlement that the platform refuses to cancel. Returns the aid that its donor still pays, and `err_msg`.
+    /// Cancels a settlement that the platform refuses to cancel. Returns the aid that its donor still pays,
+    /// and `err_msg`.
     async fn cancel_again(&self, row: &Row) -> (u64, String) {
         let answer = self.send("2208", &row.cancellation_data()).await;
         assert_eq!(answer["infcode"], -1, "{answer}");

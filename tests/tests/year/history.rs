@@ -16,8 +16,8 @@ const ENTRIES_PER_INSTANT: u64 = 10;
 const POLICIES: [(usize, Policy); 3] =
     [(0, Policy::PILOT_2024), (3, Policy::NATIONAL_2026), (8, Policy::OCTOBER_2026)];
 
-/// The frequencies of the verbs. Money and payments are more frequent than in the tests of the
-/// ledger. Deaths are rare, and the policy only changes with the rules. Otherwise, the last months would have few payments.
+/// The frequencies of the verbs. Money and payments are more frequent than in the tests of the ledger. Deaths
+/// are rare, and the policy only changes with the rules. Otherwise, the last months would have few payments.
 fn transaction_types() -> Vec<(TransactionType, u16)> {
     let frequency = |(transaction_type, default): &(TransactionType, u16)| match transaction_type {
         TransactionType::RegisterDeath | TransactionType::TerminateInsurance | TransactionType::SetPolicy => {
@@ -48,8 +48,7 @@ pub struct History {
 }
 
 impl History {
-    /// Creates a history of roughly this many transactions. `first` is the log index of its first
-    /// entry.
+    /// Creates a history of roughly this many transactions. `first` is the log index of its first entry.
     pub fn new(seed: u64, transactions: u64, first: u64) -> History {
         let mut rng = Rng::with_types(seed, transaction_types());
         let mut sender = Sender::new();
@@ -76,7 +75,8 @@ impl History {
                 sender.stamp += rng.next_u64() % (2 * mean_gap_ms);
             }
             let size = 1 + rng.next_u64() % MAX_ENTRY_TRANSACTIONS;
-            // The real leader would correct made-up restrictions, with log entries that the history does not have.
+            // The real leader would correct made-up restrictions, with log entries that the history does not
+            // have.
             pending = std::iter::repeat_with(|| sender.transaction(&model, &rng.next_request()))
                 .filter(|transaction| !matches!(transaction.call, Call::SetRestrictions(_)))
                 .take(size as usize)

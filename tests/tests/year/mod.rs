@@ -1,10 +1,10 @@
 //! Twelve months are closed on a real node. The exported journal, the clearing, the reports and the
 //! statements must then agree.
 //!
-//! [`history`] makes a random history from a seed. Its entries go into the node's log with their own
-//! times, so a year takes seconds. Then the program exports the journal, and [`export`] compares it with the answers of
-//! the naive model. The node audits its state, [`months`] checks that its answers about each month agree, and
-//! [`statements`] compares them with the statements of all provinces.
+//! [`history`] makes a random history from a seed. Its entries go into the node's log with their own times,
+//! so a year takes seconds. Then the program exports the journal, and [`export`] compares it with the answers
+//! of the naive model. The node audits its state, [`months`] checks that its answers about each month agree,
+//! and [`statements`] compares them with the statements of all provinces.
 //!
 //! `GONGJI_TEST_TRANSACTIONS` sets the length of the history.
 

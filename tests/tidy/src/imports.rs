@@ -47,8 +47,7 @@ pub fn circle(imports: &Imports) -> Option<Vec<&Module>> {
     unrelated.filter_map(|(from, to)| way_back(imports, from, to)).min_by_key(Vec::len)
 }
 
-/// The shortest way from a module back to the one that imports it. It avoids all modules that contain
-/// both.
+/// The shortest way from a module back to the one that imports it. It avoids all modules that contain both.
 fn way_back<'a>(imports: &'a Imports, start: &'a Module, next: &'a Module) -> Option<Vec<&'a Module>> {
     let mut ways = VecDeque::from([vec![start, next]]);
     let mut seen = BTreeSet::new();

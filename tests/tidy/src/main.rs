@@ -263,7 +263,8 @@ fn no_folder_of_the_node_imports_one_above_it() {
     }
 }
 
-/// A method needs no import, so one that is added from another layer would hide a dependency from the check above.
+/// A method needs no import, so one that is added from another layer would hide a dependency from the check
+/// above.
 #[test]
 fn the_types_of_the_node_have_their_methods_in_their_own_layer() {
     let (texts, paths) = modules("node/src");

@@ -1,4 +1,5 @@
-//! Checks that every client knows every outcome of the API. `tests/clients/judge.py` checks what the clients to copy make of each.
+//! Checks that every client knows every outcome of the API. `tests/clients/judge.py` checks what the clients
+//! to copy make of each.
 
 use crate::{files, read, root};
 use std::path::{Path, PathBuf};

@@ -41,8 +41,8 @@ pub struct LedgerAccount {
     pub total: i64,
     /// The money that has left through the ledger, less that which has come in through it.
     pub spent: i64,
-    /// The open applications, oldest first. Only the first one is ever answered, so that all bridges agree on the
-    /// amount that may be frozen.
+    /// The open applications, oldest first. Only the first one is ever answered, so that all bridges agree on
+    /// the amount that may be frozen.
     pub applications: Vec<Application>,
     /// The index at which money last became available for a debit. Cleared when the ledger answers the debit,
     /// and set again when a retention ends.
@@ -122,7 +122,8 @@ impl LedgerAccount {
         Target { position, time_ms, total: self.total, spent: self.spent, application, entry }
     }
 
-    /// Applies a posting of the entry with this index. Returns the call that follows from it, if there is one.
+    /// Applies a posting of the entry with this index. Returns the call that follows from it, if there is
+    /// one.
     pub fn post(&mut self, kind: PostingKind, amount: i64, index: u64) -> Result<Option<Action>> {
         let action = match kind {
             PostingKind::Funded => {

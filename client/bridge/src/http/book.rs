@@ -32,8 +32,8 @@ pub const MAX_VERSION_LENGTH: usize = 160;
 pub const MAX_REFERENCE_LENGTH: usize = 64;
 /// The header with the donor's area. It is not in the JSON body, because a book may reject unknown fields.
 pub const AREA_HEADER: &str = "Gongji-Area";
-/// The time after which an idle connection is closed. Most servers wait longer, so a call is never sent over a connection
-/// that the server is just closing.
+/// The time after which an idle connection is closed. Most servers wait longer, so a call is never sent over
+/// a connection that the server is just closing.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The expected version of a call that only reads. No account has it.
 const NO_VERSION: &str = "?";

@@ -21,7 +21,8 @@ use crate::request::LedgerRequest;
 use client::v1::DeclineReason;
 use std::cmp::Ordering;
 
-/// The limit of calls for one target. It needs three at most, unless another bridge is faster again and again.
+/// The limit of calls for one target. It needs three at most, unless another bridge is faster again and
+/// again.
 const MAX_CALLS: usize = 8;
 
 /// What the bridge does with applications.
@@ -76,7 +77,8 @@ pub struct Report {
     pub obstacle: Option<Obstacle>,
 }
 
-/// The next call towards a target, as an action and an amount. Money is spent before the frozen part is adjusted.
+/// The next call towards a target, as an action and an amount. Money is spent before the frozen part is
+/// adjusted.
 fn next_call(version: &Version, target: &Target) -> Option<(Action, i64)> {
     let unbooked = target.spent - version.spent;
     let wanted =
@@ -353,7 +355,8 @@ impl<P: Parties> Booking<'_, P> {
     async fn call(&mut self, call: &Call) -> Result<(), Obstacle> {
         let is_unused = self.report.reported.as_ref().is_some_and(|reported| !reported.figures.is_in_use());
         if is_unused && self.job.is_established {
-            // The province has probably given the id to somebody else, whose money would cover the person's quotas.
+            // The province has probably given the id to somebody else, whose money would cover the person's
+            // quotas.
             return Err(Obstacle::OtherAccount);
         }
         let Answer { decision, account } = self.parties.call(call).await.map_err(|_| Obstacle::Delayed)?;

@@ -1,7 +1,8 @@
 //! Takes the accounts over from the ledger, and hands them back. Each command may be killed, and run again.
 //!
-//! The ledger's list says what the book must show on either side of a changeover, so these commands only wait for the
-//! date, and then do what the service does. The service itself waits while the ledger keeps the accounts.
+//! The ledger's list says what the book must show on either side of a changeover, so these commands only wait
+//! for the date, and then do what the service does. The service itself waits while the ledger keeps the
+//! accounts.
 
 use super::adjustment::{Balances, ensure_adjustments_approved};
 use super::bridge::Bridge;

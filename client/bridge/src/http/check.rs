@@ -368,7 +368,8 @@ impl<'a> Examination<'a> {
         Ok(())
     }
 
-    /// While everything is frozen, the province's own payment must fail. Afterwards it must work, or it proves nothing.
+    /// While everything is frozen, the province's own payment must fail. Afterwards it must work, or it
+    /// proves nothing.
     async fn try_frozen_money(&mut self, pay_command: Option<&str>, spent: i64) -> Result<()> {
         let Some(command) = pay_command else { return Ok(()) };
         let before = self.figures.clone();

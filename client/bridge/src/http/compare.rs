@@ -1,8 +1,8 @@
 //! `compare`: reads every account from the book, and compares it with the ledger while both work.
 //!
-//! It uses nothing that the service has stored: one side is a fresh list of the ledger, and the other is what the book
-//! reports as frozen and spent. An account agrees if it shows the ledger's figures of the list's index, or of
-//! a later event.
+//! It uses nothing that the service has stored: one side is a fresh list of the ledger, and the other is what
+//! the book reports as frozen and spent. An account agrees if it shows the ledger's figures of the list's
+//! index, or of a later event.
 
 use super::account::Target;
 use super::book::Figures;

@@ -26,8 +26,8 @@ const MAX_QUEUED_PAGES: usize = 4;
 const PAGE_INTERVAL: Duration = Duration::from_millis(20);
 /// The wait after an error of the ledger.
 const LEDGER_BACKOFF: Duration = Duration::from_millis(500);
-/// The shortest time for which a job that gets no answer keeps its connection. It limits the attempts at a book that is
-/// down.
+/// The shortest time for which a job that gets no answer keeps its connection. It limits the attempts at a
+/// book that is down.
 const MIN_FAILED_JOB_TIME: Duration = Duration::from_millis(100);
 /// The longest time for which the loop sleeps while retries wait.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -62,7 +62,8 @@ impl MirrorLag {
 enum Delivery {
     /// A page, with the last entry that the feed has passed.
     Page(FeedPage, String),
-    /// The feed cannot go on at the store's index, because the ledger was restored or lacks that part of its journal.
+    /// The feed cannot go on at the store's index, because the ledger was restored or lacks that part of its
+    /// journal.
     Gap,
 }
 
@@ -160,7 +161,8 @@ impl Bridge {
         }
     }
 
-    /// Lists the accounts if the store needs that. Returns the ledger's status, or none if the task must wait.
+    /// Lists the accounts if the store needs that. Returns the ledger's status, or none if the task must
+    /// wait.
     async fn prepare(&self, store: &mut Store, task: Task) -> Result<Option<LedgerStatus>> {
         loop {
             let status = self.ledger.status().await?;
@@ -254,7 +256,8 @@ impl Bridge {
             }
             let Some(next_index) = tables.state.next_index else { return Ok(PassEnd::MustList) };
 
-            // The book may have calls for entries that a restore has lost, from another bridge or from before a crash.
+            // The book may have calls for entries that a restore has lost, from another bridge or from before
+            // a crash.
             let is_restored = status.cluster != tables.state.cluster;
             if is_restored && next_index.cast_signed() > status.index && status.at > started {
                 return Ok(PassEnd::MustList);
@@ -348,7 +351,8 @@ impl Bridge {
     }
 }
 
-/// The error for a cluster that lacks entries which the store has. A restore may have replaced it, or a disk was reverted.
+/// The error for a cluster that lacks entries which the store has. A restore may have replaced it, or a disk
+/// was reverted.
 fn store_is_ahead() -> BridgeError {
     BridgeError::new(Exit::WrongState, message!("the nodes lack log entries that this bridge has booked")).next(
         message!("correct ledger.nodes; if they are right, tell the national operator, and see AHEAD_OF_LEDGER in docs/bridge-watch.md"),

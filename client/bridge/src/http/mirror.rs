@@ -346,7 +346,8 @@ fn end_unfunded(tables: &mut Tables<'_>, id: &str, event: &FeedEvent, position: 
     })
 }
 
-/// Moves an account to a new id. Targets of either id lack the other one's figures, so only the latest one counts.
+/// Moves an account to a new id. Targets of either id lack the other one's figures, so only the latest one
+/// counts.
 fn rename(tables: &mut Tables<'_>, former_id: &str, person: &str, time_ms: u64) -> Result<()> {
     let Some(former) = tables.get(former_id)? else { return Ok(()) };
     tables.set(former_id, None)?;

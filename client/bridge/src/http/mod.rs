@@ -1,15 +1,15 @@
 //! A book that the bridge reaches through four HTTP calls.
 //!
-//! The ledger says what each account of the book must show: the money that is frozen, and the money that was spent. The
-//! bridge calls the book until it does. A payment, a take-over, a restored book, a restored ledger and a lost store are
-//! all the same case.
+//! The ledger says what each account of the book must show: the money that is frozen, and the money that was
+//! spent. The bridge calls the book until it does. A payment, a take-over, a restored book, a restored ledger
+//! and a lost store are all the same case.
 //!
 //! * [`mirror`] copies the ledger's [`account`]s into the [`store`], with a target for each posting.
-//! * [`schedule`] chooses the accounts to work on, and [`booking`] makes the calls for one of them to the [`parties`].
-//!   Each call leaves a [`version`] in the [`book`], by which the account's [`owner`] is known.
+//! * [`schedule`] chooses the accounts to work on, and [`booking`] makes the calls for one of them to the
+//!   [`parties`]. Each call leaves a [`version`] in the [`book`], by which the account's [`owner`] is known.
 //! * [`follow`] is the loop around these. It begins once [`survey`] has found that the book was taken over.
-//! * [`changeover`], [`compare`] and [`check`] are the other commands. [`adjustment`] keeps a take-over from changing
-//!   balances unseen.
+//! * [`changeover`], [`compare`] and [`check`] are the other commands. [`adjustment`] keeps a take-over from
+//!   changing balances unseen.
 
 pub mod account;
 pub mod adjustment;

@@ -33,7 +33,8 @@ pub enum Obstacle {
     ChangedByOthers,
     /// The version was written for another person or another ledger.
     ForeignVersion,
-    /// The version names a log index that the ledger has not reached. It is from another cluster of this ledger.
+    /// The version names a log index that the ledger has not reached. It is from another cluster of this
+    /// ledger.
     AheadOfLedger,
     /// The person's ids lead to different accounts that are both in use.
     TwoAccounts,

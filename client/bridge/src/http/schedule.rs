@@ -45,8 +45,8 @@ impl Schedule {
         Schedule { connections, applications, running: HashMap::new() }
     }
 
-    /// The number of further jobs that a lane may start. Some connections are kept for applications, and accounts that
-    /// hang can take only a part of the others.
+    /// The number of further jobs that a lane may start. Some connections are kept for applications, and
+    /// accounts that hang can take only a part of the others.
     fn free_connections(&self, lane: Lane) -> usize {
         let free = self.connections - self.running.len();
         let unreserved = free.saturating_sub(self.connections / 8);
@@ -64,7 +64,8 @@ impl Schedule {
         let Some(next_index) = tables.state.next_index else { return Ok(Vec::new()) };
         let mut jobs = Vec::new();
         for lane in [Lane::Application, Lane::Retry, Lane::Posting, Lane::Check] {
-            // A retry that seems to lie further ahead than any backoff is from before ledger time was set back.
+            // A retry that seems to lie further ahead than any backoff is from before ledger time was set
+            // back.
             let is_set_back =
                 lane == Lane::Retry && tables.due(lane, now_ms + MAX_BACKOFF_MS, 1, |_| false)?.is_empty();
             let due_by = if lane == Lane::Retry && !is_set_back { now_ms } else { u64::MAX };
@@ -207,7 +208,8 @@ impl Schedule {
     }
 }
 
-/// True if neither the ledger nor the book has ever had anything for a person, so that the store need not keep them.
+/// True if neither the ledger nor the book has ever had anything for a person, so that the store need not
+/// keep them.
 fn is_idle(record: &Record) -> bool {
     let was_called = record.reported.as_ref().is_some_and(|reported| !reported.figures.version.is_empty());
     let account = &record.account;

@@ -21,8 +21,8 @@ use std::os::unix::fs::DirBuilderExt;
 use std::panic::catch_unwind;
 use std::path::{Path, PathBuf};
 
-/// The format of the values. It enters their checksums. Raise it with every change of a stored type, except for a new last
-/// field of [`Record`] whose default is a zero byte: see [`ADDED_FIELD_DEFAULTS`].
+/// The format of the values. It enters their checksums. Raise it with every change of a stored type, except
+/// for a new last field of [`Record`] whose default is a zero byte: see [`ADDED_FIELD_DEFAULTS`].
 const FORMAT: u32 = 2;
 const FILE: &str = "store.redb";
 const CACHE_BYTES: usize = 64 << 20;
@@ -180,7 +180,8 @@ pub struct State {
     pub changeover_ms: u64,
     /// A copy of `next_index` that keeps its value while the accounts must be listed again.
     pub unread_index: u64,
-    /// Identifies the last entry of the feed, by which the nodes tell whether they still have it. Empty after a list.
+    /// Identifies the last entry of the feed, by which the nodes tell whether they still have it. Empty after
+    /// a list.
     pub last_entry: String,
 }
 
@@ -281,8 +282,8 @@ impl Store {
         Store::begin(open_database(&path).map_err(store_error)?, Some(&path))
     }
 
-    /// A store for one command, so that the service can run beside it. Its file is unlinked once it is open, so a
-    /// kill leaves nothing.
+    /// A store for one command, so that the service can run beside it. Its file is unlinked once it is open,
+    /// so a kill leaves nothing.
     pub fn temporary() -> Result<Store> {
         let file = tempfile::NamedTempFile::new().map_err(|error| {
             BridgeError::new(Exit::InputOutput, message!("cannot write {}", std::env::temp_dir().display()))

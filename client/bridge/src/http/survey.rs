@@ -1,4 +1,5 @@
-//! Reads many accounts from the book without changing any, and decides from them whether the book may be corrected.
+//! Reads many accounts from the book without changing any, and decides from them whether the book may be
+//! corrected.
 
 use super::bridge::Bridge;
 use super::owner::Owner;
@@ -62,8 +63,8 @@ pub async fn has_bridge_versions(bridge: &Bridge, store: &mut Store) -> Result<O
     Ok(is_certain.then_some(false))
 }
 
-/// Fails if the bridge would change balances in a book that nobody has taken over. A new book cannot be told from one
-/// that has booked the ledger's history in another way, so an operator must decide.
+/// Fails if the bridge would change balances in a book that nobody has taken over. A new book cannot be told
+/// from one that has booked the ledger's history in another way, so an operator must decide.
 pub async fn ensure_taken_over(bridge: &Bridge, store: &mut Store) -> Result<()> {
     loop {
         let is_taken_over = match store.state.take_over {

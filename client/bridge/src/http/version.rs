@@ -1,7 +1,8 @@
 //! The version that each call leaves in an account of the book.
 //!
-//! To the book, it is a text for optimistic locking. To the bridge, it says how far the account is booked. It is stored
-//! in the same transaction as the money, so it stays true if the book is restored, and if the bridge loses its store.
+//! To the book, it is a text for optimistic locking. To the bridge, it says how far the account is booked. It
+//! is stored in the same transaction as the money, so it stays true if the book is restored, and if the
+//! bridge loses its store.
 
 use super::book::Figures;
 use client::v1::FeedEvent;

@@ -17,7 +17,8 @@ words! {
         Error = "ERROR",
         /// The procedure has answered neither OK nor a known reason.
         BadAnswer = "BAD_ANSWER",
-        /// The call has taken too long, or its transaction has failed. It is tried again without other persons' calls.
+        /// The call has taken too long, or its transaction has failed. It is tried again without other
+        /// persons' calls.
         Aborted = "ABORTED",
     }
 }
@@ -109,7 +110,8 @@ words! {
 /// The beginning of the references of a take-over.
 pub const TAKE_OVER_PREFIX: &str = "gongji:T";
 
-/// The beginning of the references that freeze imported quotas. As for an application, the book checks block and floor.
+/// The beginning of the references that freeze imported quotas. As for an application, the book checks block
+/// and floor.
 const IMPORT_FREEZE_PREFIX: &str = "gongji:A:import:";
 
 /// A call that the book has not done yet.
@@ -285,7 +287,8 @@ impl Account {
         }
     }
 
-    /// Books the difference to the ledger's amounts at an index: first what was spent, then what must be frozen.
+    /// Books the difference to the ledger's amounts at an index: first what was spent, then what must be
+    /// frozen.
     pub fn correct(&mut self, index: i64, listed: ListedAccount, reference: &str) {
         match listed.spent - self.spent {
             missing @ 1.. => self.spend(missing, reference),
@@ -364,9 +367,9 @@ impl Account {
         self.coverage = Coverage::new(is_covered, self.coverage.is_covered_in_ledger());
     }
 
-    /// Nets a freeze that the book has refused against the unfreezes that wait after it. This way, ending a quota that the
-    /// book cannot cover resolves the refusal. The freeze keeps enough to cover every call in between.
-    /// With another amount it is another call, so it gets a new reference.
+    /// Nets a freeze that the book has refused against the unfreezes that wait after it. This way, ending a
+    /// quota that the book cannot cover resolves the refusal. The freeze keeps enough to cover every call in
+    /// between. With another amount it is another call, so it gets a new reference.
     pub fn net_refused_freeze(&mut self, new_reference: impl FnOnce() -> String) {
         let Some((first, later_calls)) = self.calls.split_first_mut() else { return };
         if first.action != Action::Freeze || !first.is_refused() {

@@ -59,7 +59,8 @@ pub struct Agenda {
     /// The accounts whose calls the next transaction makes along with its events. The book should answer them
     /// at once.
     pub due: Queue,
-    /// The accounts that were locked, or whose procedure has failed. They are retried in transactions of their own.
+    /// The accounts that were locked, or whose procedure has failed. They are retried in transactions of
+    /// their own.
     pub troubled: Queue,
     retry_at: Instant,
     /// The person after whom the current round continues. None between rounds.

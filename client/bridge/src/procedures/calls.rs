@@ -17,7 +17,8 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The number of calls from which a transaction takes no further person, and the limit of calls for one person.
+/// The number of calls from which a transaction takes no further person, and the limit of calls for one
+/// person.
 const MAX_CALLS: usize = 1_000;
 /// The time after which PostgreSQL cancels a call while the transaction holds the rows of other persons.
 const SHARED_TIMEOUT: Duration = Duration::from_secs(1);

@@ -105,7 +105,8 @@ pub async fn take_over(bridge: &Bridge, start: StartingPoint) -> Result<String> 
     ))
 }
 
-/// Writes the ledger's accounts into the tables, with the freezes as waiting calls. It locks nothing of the book.
+/// Writes the ledger's accounts into the tables, with the freezes as waiting calls. It locks nothing of the
+/// book.
 async fn import_accounts(
     bridge: &Bridge,
     database: &mut Connection,
@@ -150,7 +151,8 @@ async fn lock_for_hand_back(bridge: &Bridge, database: &mut Connection) -> Resul
     Ok(cursor)
 }
 
-/// Takes the frozen money out of the book, once the ledger keeps the accounts again. The ledger has it already.
+/// Takes the frozen money out of the book, once the ledger keeps the accounts again. The ledger has it
+/// already.
 pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     let province = &bridge.ledger.province;
     let done = tr!("handed back: nothing is frozen for the ledger");
@@ -204,7 +206,8 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     Ok(done)
 }
 
-/// Declines all applications from now on, and ends the relations of all donors of whom the ledger holds money.
+/// Declines all applications from now on, and ends the relations of all donors of whom the ledger holds
+/// money.
 pub async fn leave(bridge: &Bridge) -> Result<String> {
     let ledger = &bridge.ledger;
     let mut database = bridge.database().await?;

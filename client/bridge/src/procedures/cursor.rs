@@ -25,7 +25,8 @@ pub struct Cursor {
     pub outside_since: i64,
     /// The index at which the accounts were taken over or corrected.
     pub taken_index: i64,
-    /// The index of the last correction. Events up to it are recorded, but the book has their effects already.
+    /// The index of the last correction. Events up to it are recorded, but the book has their effects
+    /// already.
     pub corrected_index: i64,
     /// All entries before this one are booked.
     pub next_index: i64,
@@ -125,7 +126,8 @@ impl Cursor {
         self.ledger.clone_from(&status.ledger);
     }
 
-    /// True if the tables belong to this ledger, in whichever cluster. A ledger has the id of its first cluster.
+    /// True if the tables belong to this ledger, in whichever cluster. A ledger has the id of its first
+    /// cluster.
     pub fn has_ledger_of(&self, status: &LedgerStatus) -> bool {
         self.cluster == status.cluster || self.cluster == status.ledger || self.ledger == status.ledger
     }
@@ -164,7 +166,8 @@ impl Cursor {
             .next(message!("correct ledger.nodes, or see \"Recover\" in docs/bridge-procedures.md")))
     }
 
-    /// Fails unless the bridge can go on with this cluster, maybe after a restore. The cursor must have been read first.
+    /// Fails unless the bridge can go on with this cluster, maybe after a restore. The cursor must have been
+    /// read first.
     pub fn check_ledger(&self, status: &LedgerStatus) -> Result<()> {
         self.check_cluster(if self.is_succeeded_by(status) { &self.cluster } else { &status.cluster })?;
         if self.as_of() <= status.index {

@@ -39,8 +39,8 @@ pub async fn check(database: &mut Connection, failover: Failover) -> Result<()> 
     check_tables(database).await
 }
 
-/// Fails if the commit of the open transaction would not put all its changes on the disk. A procedure may have changed
-/// the setting, and may reach a table through a view or a trigger.
+/// Fails if the commit of the open transaction would not put all its changes on the disk. A procedure may
+/// have changed the setting, and may reach a table through a view or a trigger.
 pub async fn check_transaction(database: &mut Connection) -> Result<()> {
     if database.dialect() == Dialect::Mysql {
         return Ok(());
@@ -70,7 +70,8 @@ async fn check_postgresql(database: &mut Connection) -> Result<bool> {
     Ok(row.number(3)? > 0 && !waits_for_standby)
 }
 
-/// Returns true if there may be a replica for which commits do not wait. Only an administrator can list replicas.
+/// Returns true if there may be a replica for which commits do not wait. Only an administrator can list
+/// replicas.
 async fn check_mysql(database: &mut Connection) -> Result<bool> {
     let sql = "SHOW GLOBAL VARIABLES WHERE variable_name IN ('innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog', \
          'rpl_semi_sync_master_enabled', 'rpl_semi_sync_source_enabled', 'wsrep_on', 'group_replication_group_name')";
@@ -90,8 +91,8 @@ async fn check_mysql(database: &mut Connection) -> Result<bool> {
     Ok(has_binary_log && !waits_for_replica)
 }
 
-/// Looks for tables that a crash empties, or that have no transactions. Those of the bridge, and those that a routine
-/// names, are errors. The calls on the test account show whether the book uses any other.
+/// Looks for tables that a crash empties, or that have no transactions. Those of the bridge, and those that a
+/// routine names, are errors. The calls on the test account show whether the book uses any other.
 async fn check_tables(database: &mut Connection) -> Result<()> {
     let (tables, routines) = match database.dialect() {
         Dialect::Postgresql => (

@@ -1,7 +1,7 @@
 //! `check`: examines the four procedures and the province's own payment on a test account.
 //!
-//! Procedures report no figures, so the free money is measured by freezing as much as they allow. Every call is rolled
-//! back, except for the freeze that the province's own payment must see.
+//! Procedures report no figures, so the free money is measured by freezing as much as they allow. Every call
+//! is rolled back, except for the freeze that the province's own payment must see.
 
 use super::account::Obstacle;
 use super::calls::{self, Answer, OnRefusal};
@@ -138,7 +138,8 @@ impl<'a> Examination<'a> {
         Ok(free)
     }
 
-    /// Makes calls in a transaction that is rolled back. Each must be done exactly if the account has the money for it.
+    /// Makes calls in a transaction that is rolled back. Each must be done exactly if the account has the
+    /// money for it.
     async fn try_calls(&mut self, balance: i64) -> Result<()> {
         let calls = [
             (Freeze, balance),
@@ -216,7 +217,8 @@ impl<'a> Examination<'a> {
         self.database.roll_back().await
     }
 
-    /// While everything is frozen, the province's own payment must fail. Afterwards it must work, or it proves nothing.
+    /// While everything is frozen, the province's own payment must fail. Afterwards it must work, or it
+    /// proves nothing.
     async fn try_frozen_money(&mut self, command: &str, balance: i64) -> Result<()> {
         self.commit_all(Freeze).await?;
         let paid = examination::pay(command).await;

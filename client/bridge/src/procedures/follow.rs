@@ -101,8 +101,8 @@ struct Follower<'a> {
     idle_since: Option<Instant>,
     /// The number of errors in a row.
     failures: u32,
-    /// The limit of events, and of persons with calls, in the next transaction. An error halves it, which gets past
-    /// timeouts, and finds the account that causes them. Quick work doubles it.
+    /// The limit of events, and of persons with calls, in the next transaction. An error halves it, which
+    /// gets past timeouts, and finds the account that causes them. Quick work doubles it.
     batch_size: usize,
     /// The size of the last transaction.
     last_batch_size: usize,

@@ -79,7 +79,8 @@ impl Plan {
         }
     }
 
-    /// Moves whole accounts from freed ids to the present ones. All move at once, because two persons may have swapped.
+    /// Moves whole accounts from freed ids to the present ones. All move at once, because two persons may
+    /// have swapped.
     pub fn move_all(&mut self, new_ids: &BTreeMap<&str, &str>) {
         let mut moved = Vec::new();
         for (id, person) in new_ids {
@@ -152,7 +153,8 @@ impl Plan {
         }
     }
 
-    /// Empties the row of an id that returns to its former holder. The book cannot be called for both by that id.
+    /// Empties the row of an id that returns to its former holder. The book cannot be called for both by that
+    /// id.
     fn forget_next_holder(&mut self, id: &str) {
         let is_open = |(_, application): &(&String, &Application)| {
             application.person == id && !application.stage.has_ended()

@@ -15,7 +15,8 @@ pub const MAX_BATCH_EVENTS: usize = 1_000;
 /// The capacity of the queue of pages that wait for the database.
 const MAX_QUEUED_PAGES: usize = 16;
 
-/// The part of the feed that has arrived, and is not booked. A task of its own reads on while the database works.
+/// The part of the feed that has arrived, and is not booked. A task of its own reads on while the database
+/// works.
 pub struct Inbox {
     pages: mpsc::Receiver<Result<FeedPage>>,
     _reader: JoinSet<()>,

@@ -116,8 +116,8 @@ async fn check_procedures(database: &mut Connection) -> Result<()> {
     Ok(())
 }
 
-/// Begins a snapshot. Calls that the bridge has not tried yet would show as differences, so it waits a while for a
-/// moment without any.
+/// Begins a snapshot. Calls that the bridge has not tried yet would show as differences, so it waits a while
+/// for a moment without any.
 async fn begin_snapshot(database: &mut Connection, patience: Duration) -> Result<()> {
     let started = Instant::now();
     loop {
@@ -138,7 +138,8 @@ async fn begin_snapshot(database: &mut Connection, patience: Duration) -> Result
     }
 }
 
-/// Writes the rows of a view as csv, from one snapshot. Prints their index. The file appears only when it is complete.
+/// Writes the rows of a view as csv, from one snapshot. Prints their index. The file appears only when it is
+/// complete.
 pub async fn balances(
     settings: &Settings,
     server: &DatabaseSettings,

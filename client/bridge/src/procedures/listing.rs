@@ -1,6 +1,7 @@
 //! Brings the tables into line with the ledger's list of accounts at one index.
 //!
-//! This happens in one transaction that locks nothing of the book: the calls go to `gongji_waiting`, and are made later.
+//! This happens in one transaction that locks nothing of the book: the calls go to `gongji_waiting`, and are
+//! made later.
 
 use super::account::{ListedAccount, TAKE_OVER_PREFIX};
 use super::bridge::with_keep_alive;

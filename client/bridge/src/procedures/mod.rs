@@ -1,12 +1,15 @@
 //! A book that the bridge reaches through stored procedures in the province's database.
 //!
-//! * [`follow`] books the events of the [`inbox`]. For each batch, [`plan`] and [`account`] decide what the book must do,
-//!   and [`calls`] does it in one transaction with the rows of [`store`] and the [`cursor`]. Only the feed and the ledger's
-//!   lists change the book. An answer of the ledger never does, so it does not matter if one is lost.
-//! * [`ids`] moves accounts as persons get and lose ids, and `confirm` is the command that lets a freed id be used again.
-//! * [`agenda`] knows whose calls are still to be made, and [`outbox`] sends what a committed transaction asks of the ledger.
-//! * [`changeover`] takes the accounts over and hands them back, and [`restore`] follows a restored ledger. Both use
-//!   [`listing`]. `comeback` follows accounts that the ledger has kept for a while.
+//! * [`follow`] books the events of the [`inbox`]. For each batch, [`plan`] and [`account`] decide what the
+//!   book must do, and [`calls`] does it in one transaction with the rows of [`store`] and the [`cursor`].
+//!   Only the feed and the ledger's lists change the book. An answer of the ledger never does, so it does not
+//!   matter if one is lost.
+//! * [`ids`] moves accounts as persons get and lose ids, and `confirm` is the command that lets a freed id be
+//!   used again.
+//! * [`agenda`] knows whose calls are still to be made, and [`outbox`] sends what a committed transaction
+//!   asks of the ledger.
+//! * [`changeover`] takes the accounts over and hands them back, and [`restore`] follows a restored ledger.
+//!   Both use [`listing`]. `comeback` follows accounts that the ledger has kept for a while.
 //! * [`inspect`] has `check` and `balances`, and `examination` tries the procedures on a test account.
 //!   [`schema`] and [`upgrade`] are the command `init`.
 //! * [`database`] is the connection.

@@ -1,5 +1,5 @@
-//! Sends what the tables ask of the ledger: fundings, declines, debits and coverage. The feed then says what has happened, and
-//! removes the request from the tables.
+//! Sends what the tables ask of the ledger: fundings, declines, debits and coverage. The feed then says what
+//! has happened, and removes the request from the tables.
 
 use super::account::Coverage;
 use super::database::{Connection, Parameter};

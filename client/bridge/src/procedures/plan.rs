@@ -254,8 +254,8 @@ impl Plan {
             .insert(id.into(), Application { person, relation, amount, index, stage, reason: None });
     }
 
-    /// Ends an application that a list of the ledger no longer has. It may have been funded, so its frozen money counts
-    /// as the ledger's until the account is compared with that list.
+    /// Ends an application that a list of the ledger no longer has. It may have been funded, so its frozen
+    /// money counts as the ledger's until the account is compared with that list.
     pub fn mark_application_lost(&mut self, id: &str) {
         if self.end_application(id, Stage::Lost, None, FrozenMoney::Keep) {
             let Application { person, amount, .. } = self.applications[id].clone();
@@ -286,7 +286,8 @@ impl Plan {
         was_frozen
     }
 
-    /// Books a posting from between the changeover and the take-over. The take-over has frozen what was left after it.
+    /// Books a posting from between the changeover and the take-over. The take-over has frozen what was left
+    /// after it.
     fn post_before_take_over(&mut self, event: &FeedEvent, posting: &Posting, reference: &str) -> Result<()> {
         if !posting.outside {
             return Ok(());

@@ -1,7 +1,7 @@
 //! Follows the ledger across a restore, a recovery, or a part of the feed that is gone.
 //!
-//! If the feed goes on at the cursor, nothing is lost. Otherwise each account is corrected by its difference to the
-//! ledger's list, which takes back what the ledger has lost and books what the bridge has missed.
+//! If the feed goes on at the cursor, nothing is lost. Otherwise each account is corrected by its difference
+//! to the ledger's list, which takes back what the ledger has lost and books what the bridge has missed.
 
 use super::bridge::with_keep_alive;
 use super::cursor::{Cursor, outside_since};
@@ -79,7 +79,8 @@ pub fn can_correct(cursor: &Cursor, status: &LedgerStatus) -> bool {
     cursor.check_phase().is_ok() && cursor.has_ledger_of(status) && has_our_changeover && is_taken_over
 }
 
-/// Moves the tables to the cluster that a restore has made, unless another bridge has. Returns the new cursor.
+/// Moves the tables to the cluster that a restore has made, unless another bridge has. Returns the new
+/// cursor.
 pub async fn follow(ledger: &Ledger, database: &mut Connection, status: &LedgerStatus) -> Result<Cursor> {
     let mut cursor = Cursor::lock(database, &ledger.province).await?;
     if cursor.cluster != status.cluster {
@@ -139,7 +140,8 @@ async fn correct(
     store::check_no_events_from(database, cursor.next_index).await
 }
 
-/// Moves the events from an index on into the tables of lost events, and undoes their changes of ids, newest first.
+/// Moves the events from an index on into the tables of lost events, and undoes their changes of ids, newest
+/// first.
 async fn undo_lost_events(database: &mut Connection, lost_from: i64) -> Result<()> {
     let mut end = i64::MAX;
     while end > lost_from {

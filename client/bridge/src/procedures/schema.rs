@@ -69,7 +69,8 @@ async fn add_columns(database: &mut Connection) -> Result<()> {
     Ok(())
 }
 
-/// Creates the tables and columns that are missing, renews `gongji_call`, and creates the example book if it is wanted.
+/// Creates the tables and columns that are missing, renews `gongji_call`, and creates the example book if it
+/// is wanted.
 pub async fn create(database: &mut Connection, province: &str, example_book: bool) -> Result<()> {
     let (tables, book) = match database.dialect() {
         Dialect::Postgresql => (

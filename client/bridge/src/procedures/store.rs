@@ -212,7 +212,8 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// Reads applications, and the accounts of their donors and of some more persons, with their waiting calls.
+    /// Reads applications, and the accounts of their donors and of some more persons, with their waiting
+    /// calls.
     pub async fn load(database: &mut Connection, applications: &[&str], persons: &[&str]) -> Result<Batch> {
         let mut plan =
             Plan { applications: read_applications(database, applications).await?, ..Plan::default() };

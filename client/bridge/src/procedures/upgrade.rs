@@ -24,7 +24,8 @@ const HANDED_OVER_SQL: &str = "CASE kind WHEN 'FUNDED' THEN amount WHEN 'DEBITED
 /// The number of accounts that are changed at once.
 const PAGE_ACCOUNTS: usize = 1_000;
 
-/// Fails if older tables are in use, and the nodes cannot list their accounts. The older bridge can then go on as before.
+/// Fails if older tables are in use, and the nodes cannot list their accounts. The older bridge can then go
+/// on as before.
 pub async fn check_nodes(settings: &Settings, database: &mut Connection) -> Result<()> {
     let sql = "SELECT id FROM gongji_cursor WHERE version < ? AND state <> 'new'";
     if schema::columns(database, "gongji_cursor").await?.is_empty()
@@ -98,8 +99,8 @@ async fn derive_from_postings(database: &mut Connection, cursor: &Cursor) -> Res
     database.query(&sql, &[Parameter::Number(cursor.next_index)]).await.map(drop)
 }
 
-/// Replaces `spent` by the ledger's own figure at the cursor: that of its list, less what has happened since. This needs
-/// no old postings, but the feed since the cursor.
+/// Replaces `spent` by the ledger's own figure at the cursor: that of its list, less what has happened since.
+/// This needs no old postings, but the feed since the cursor.
 async fn load_spent_from_ledger(
     ledger: &Ledger,
     database: &mut Connection,

@@ -1,4 +1,5 @@
-//! The faults that lose nothing of the book or the ledger. Each strikes both provinces, and lasts until it has had an effect.
+//! The faults that lose nothing of the book or the ledger. Each strikes both provinces, and lasts until it
+//! has had an effect.
 
 use super::World;
 use super::judge;
@@ -32,7 +33,8 @@ pub enum Fault {
 
 pub async fn inject(world: &mut World, fault: Fault) {
     for site in &mut world.sites {
-        // The effect of some faults shows only in the first bridge's calls, which a second bridge would take over.
+        // The effect of some faults shows only in the first bridge's calls, which a second bridge would take
+        // over.
         let may_stay = !matches!(fault, Fault::Network(_) | Fault::LockAccount | Fault::SecondBridge);
         if !may_stay || site.rng.random_bool(0.3) {
             site.second = None;
@@ -120,7 +122,8 @@ async fn disturb(site: &mut Site, mishap: Mishap) {
     site.proxy.calm();
 }
 
-/// Another program locks the entries, and then wants the accounts, until the database has rolled back a call of the book.
+/// Another program locks the entries, and then wants the accounts, until the database has rolled back a call
+/// of the book.
 async fn deadlock(site: &mut Site) {
     let kind = site.book.database.settings.kind;
     let (lock_entries, state) = match kind {
@@ -155,7 +158,8 @@ async fn deadlock(site: &mut Site) {
     .await;
 }
 
-/// Another program holds the lock of one account. The other accounts go on, and this one catches up afterwards.
+/// Another program holds the lock of one account. The other accounts go on, and this one catches up
+/// afterwards.
 async fn lock_account(site: &mut Site) {
     let donor = site.witness.donor.clone();
     site.contribute(&donor, 100).await;

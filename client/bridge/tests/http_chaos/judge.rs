@@ -1,5 +1,5 @@
-//! The judge. It takes all amounts from the book's own tables and the ledger's plain list of accounts, and none from the
-//! bridge or from the list that the bridge reads.
+//! The judge. It takes all amounts from the book's own tables and the ledger's plain list of accounts, and
+//! none from the bridge or from the list that the bridge reads.
 
 use super::OPENING_BALANCE_FEN;
 use super::site::Site;
@@ -197,7 +197,8 @@ async fn await_right(site: &mut Site, is_chosen: impl Fn(&str) -> bool) -> BTree
     }
 }
 
-/// Waits until the bridge has no debit left, and all accounts are right. Only retained refunds may then be available.
+/// Waits until the bridge has no debit left, and all accounts are right. Only retained refunds may then be
+/// available.
 async fn await_debited(site: &mut Site) -> BTreeMap<String, Account> {
     let index = site.everybody.client.province(site.code).await.expect("the province").index;
     let bridge = site.first.as_ref().expect("the first bridge runs");
@@ -216,8 +217,8 @@ pub async fn await_witness(site: &mut Site) -> Account {
     await_right(site, |person| person == donor).await[&donor]
 }
 
-/// Checks rule `outside-changeover` while everything runs: the book has frozen or spent all that the ledger has got and
-/// not debited, so no account is uncovered. Only a restore may break this.
+/// Checks rule `outside-changeover` while everything runs: the book has frozen or spent all that the ledger
+/// has got and not debited, so no account is uncovered. Only a restore may break this.
 pub struct CoverageWatch {
     stop: oneshot::Sender<()>,
     task: JoinHandle<()>,

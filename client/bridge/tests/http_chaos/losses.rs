@@ -69,7 +69,8 @@ async fn begin(site: &mut Site, losses: &[Loss]) -> Account {
     judge::await_witness(site).await
 }
 
-/// Dumps the book, and lets both books take payments that their copies lack. Returns the one that is sent again.
+/// Dumps the book, and lets both books take payments that their copies lack. Returns the one that is sent
+/// again.
 async fn spend_after_copy(site: &mut Site, losses: &[Loss]) -> Prepared {
     if losses.contains(&Loss::Book) {
         site.book.database.dump(&site.book.folder.join("dump.sql"));
@@ -84,7 +85,8 @@ async fn spend_after_copy(site: &mut Site, losses: &[Loss]) -> Prepared {
     payment
 }
 
-/// Restores the dump. Before the bridge can reach the book again, the witness spends all that is not frozen there.
+/// Restores the dump. Before the bridge can reach the book again, the witness spends all that is not frozen
+/// there.
 async fn restore_book(site: &mut Site, before: &Account) {
     let mut counter = site.counter.lock().await;
     site.book.kill();
@@ -102,7 +104,8 @@ async fn restore_book(site: &mut Site, before: &Account) {
 async fn recover(site: &mut Site, losses: &[Loss], before: Account, payment: Prepared) {
     // The bridge hears of the repeated payment while it runs, or finds it at its start.
     let receipt = site.everybody.send(payment).await.expect("the payment is done, once");
-    // Until the bridge notices the restore of the ledger, a restored book lacks the lost quota, and the others are stopped.
+    // Until the bridge notices the restore of the ledger, a restored book lacks the lost quota, and the
+    // others are stopped.
     let skipped = &receipt.settled().expect("a payment").skipped;
     let was_stopped = skipped.iter().any(|skipped| skipped.reason() == Reason::QuotaUncovered);
     assert!(!was_stopped || losses == [Loss::Book, Loss::Ledger], "{receipt:?}");

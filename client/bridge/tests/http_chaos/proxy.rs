@@ -1,4 +1,5 @@
-//! A bad network between a bridge and its book. It takes plain HTTP, and calls the book with the bridge's certificate.
+//! A bad network between a bridge and its book. It takes plain HTTP, and calls the book with the bridge's
+//! certificate.
 
 use crate::example::ExampleBook;
 use bytes::Bytes;

@@ -1,4 +1,5 @@
-//! A province with the example book, its own program, a bridge behind the proxy, and at times a second bridge.
+//! A province with the example book, its own program, a bridge behind the proxy, and at times a second
+//! bridge.
 
 use super::OPENING_BALANCE_FEN;
 use super::judge::Books;

@@ -1,4 +1,5 @@
-//! The families and the provinces' own programs, which spend from the same accounts. They go on across restores.
+//! The families and the provinces' own programs, which spend from the same accounts. They go on across
+//! restores.
 
 use super::site::Site;
 use crate::example::Counter;
@@ -92,7 +93,8 @@ pub async fn active_relation(everybody: &Everybody, family: &Family) -> Option<S
     everybody.client.person(&family.beneficiary).await.expect("a beneficiary").value.donors.pop()
 }
 
-/// A family that uses everything that moves a quota's money. Refusals are fine: the books are judged in any case.
+/// A family that uses everything that moves a quota's money. Refusals are fine: the books are judged in any
+/// case.
 struct Household {
     everybody: Everybody,
     family: Family,

@@ -18,7 +18,8 @@ use tokio::task::JoinSet;
 pub const OPENING_BALANCE_FEN: i64 = 50_000_000;
 /// The quota at the changeover. It lasts while a bridge is stopped.
 const OPENING_QUOTA_FEN: u64 = 10_000_000;
-/// From this level on, a refund can be undone after its relation has ended. Below it, the bridge may have debited the money.
+/// From this level on, a refund can be undone after its relation has ended. Below it, the bridge may have
+/// debited the money.
 const RETAINED_REFUNDS: u32 = 6;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +51,8 @@ pub struct Family {
 }
 
 impl Family {
-    /// Creates a family with a quota, while the ledger still keeps the accounts. The book at home gets the same balance.
+    /// Creates a family with a quota, while the ledger still keeps the accounts. The book at home gets the
+    /// same balance.
     pub async fn enrol(
         everybody: &Everybody,
         home: &Site,

@@ -26,8 +26,8 @@ async fn assert_bills_agree(client: &Client, till: &Till) {
     }
 }
 
-/// The donor has paid what the till was told. Her book has frozen what the ledger holds, which is only refunds that
-/// can still be undone.
+/// The donor has paid what the till was told. Her book has frozen what the ledger holds, which is only
+/// refunds that can still be undone.
 async fn assert_donor_agrees(client: &Client, site: &Site, family: &Family) {
     let bills = &family.till.bills;
     let aid: i64 = bills.iter().map(owed).sum();

@@ -1,4 +1,5 @@
-//! The programs of a province, each of either release: two gateways in front of its platform, and a bridge with its book.
+//! The programs of a province, each of either release: two gateways in front of its platform, and a bridge
+//! with its book.
 
 use super::platform::Platform;
 use super::till::Balancer;
@@ -97,7 +98,8 @@ async fn stop(mut server: Server) {
 }
 
 impl Site {
-    /// Creates the example book, and starts the platform and both gateways. `key` is the file of the key for persons.
+    /// Creates the example book, and starts the platform and both gateways. `key` is the file of the key for
+    /// persons.
     pub async fn start(nation: &Nation, area: &'static str, key: &str, release: &Release) -> Site {
         let code = &area[..2];
         let province = Province::new(nation, code, Database::start(Dialect::Postgresql).await);

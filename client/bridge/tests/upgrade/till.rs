@@ -119,7 +119,8 @@ impl Till {
         }
     }
 
-    /// A new id of a message: the hospital, a time in China, and a number. The time is read again when the numbers run out.
+    /// A new id of a message: the hospital, a time in China, and a number. The time is read again when the
+    /// numbers run out.
     fn msgid(&self) -> String {
         static CLOCK: Mutex<String> = Mutex::new(String::new());
         static SENT: AtomicU32 = AtomicU32::new(0);

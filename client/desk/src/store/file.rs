@@ -14,8 +14,8 @@ use uuid::Uuid;
 
 /// The name of the file in the data directory.
 pub const FILE_NAME: &str = "items.redb";
-/// The format of the tables and their values. Format 1 lacks the state `Applied`, and has other search terms or none. Format 2
-/// lacks the state `Lost`.
+/// The format of the tables and their values. Format 1 lacks the state `Applied`, and has other search terms
+/// or none. Format 2 lacks the state `Lost`.
 const FORMAT: u32 = 3;
 /// The most items in a list.
 const MAX_LISTED_ITEMS: usize = 50;

@@ -1,6 +1,8 @@
-//! The file `CHANGES` beside the store. It shows that a store has existed, and how many changes it had at least.
+//! The file `CHANGES` beside the store. It shows that a store has existed, and how many changes it had at
+//! least.
 //!
-//! It is written after each commit and not synced again, so it may be behind the store, but never ahead of it.
+//! It is written after each commit and not synced again, so it may be behind the store, but never ahead of
+//! it.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};

@@ -9,7 +9,8 @@ use redb::{ReadableTable, TableDefinition, WriteTransaction};
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// For the issuer and the serial number of each certificate, the earliest time of a list that lifts the entry.
+/// For the issuer and the serial number of each certificate, the earliest time of a list that lifts the
+/// entry.
 const REVOCATIONS: TableDefinition<&[u8], i64> = TableDefinition::new("revocations");
 /// The entries of 0.6.0, which do not distinguish revocations from holds or from entries of unverified lists.
 /// They become holds that only a list issued after the upgrade lifts.

@@ -1,7 +1,8 @@
 //! Raises an alert if the ledger keeps accounts that the platform spends from, too.
 //!
-//! The platform takes a patient's own money from its own book. If the ledger has the same balance, relatives spend it
-//! a second time, in any province. `--check` refuses that. A running gateway cannot prevent it, and treatment must go on.
+//! The platform takes a patient's own money from its own book. If the ledger has the same balance, relatives
+//! spend it a second time, in any province. `--check` refuses that. A running gateway cannot prevent it, and
+//! treatment must go on.
 
 use crate::error::is_unknown_query;
 use crate::ids;
@@ -21,7 +22,8 @@ pub struct DoubleSpendingCheck {
     added: Notify,
 }
 
-/// True if the ledger keeps a province's accounts. From rule level 9 on, it keeps none until the province has chosen that.
+/// True if the ledger keeps a province's accounts. From rule level 9 on, it keeps none until the province has
+/// chosen that.
 pub async fn is_kept_by_ledger(client: &Client, province: &str) -> Result<bool, client::Error> {
     let found = match client.province(province).await {
         Err(client::Error::Absent { .. } | client::Error::Malformed { .. }) => return Ok(false),

@@ -1,6 +1,7 @@
 //! Watches whether the ledger has the gateway's pseudonymisation key.
 //!
-//! With another key, the gateway finds no patient in the ledger, and would take all of them for patients without donors.
+//! With another key, the gateway finds no patient in the ledger, and would take all of them for patients
+//! without donors.
 
 use crate::error::GatewayError;
 use client::{Client, KeyStatus};

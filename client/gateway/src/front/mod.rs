@@ -193,7 +193,8 @@ impl Front {
         tokio::join!(self.key_check.refresh(&client, &self.persons.key), self.rule_check.refresh(&client));
     }
 
-    /// True while the ledger keeps the accounts of an institution's province, because the platform can spend the same money.
+    /// True while the ledger keeps the accounts of an institution's province, because the platform can spend
+    /// the same money.
     pub fn can_double_spend(&self) -> bool {
         self.double_spending.is_possible()
     }
@@ -400,7 +401,8 @@ fn moves_money(infno: &str) -> bool {
         || matches!(MoneyTransaction::of(infno), Some(MoneyTransaction::Settle | MoneyTransaction::Cancel))
 }
 
-/// Turns an unreachable platform into a refusal. This is only right if the ledger has done nothing for the request.
+/// Turns an unreachable platform into a refusal. This is only right if the ledger has done nothing for the
+/// request.
 fn refuse_if_not_sent(error: GatewayError) -> GatewayError {
     match error {
         GatewayError::NotSent => GatewayError::refused("医保平台无法连接，本次未办理，请稍后重试"),

@@ -328,8 +328,8 @@ pub(super) enum AnswerSubject {
     Cancellation,
 }
 
-/// Shows the aid of a payment in the answer about its settlement or its cancellation. If an amount cannot be read,
-/// `warn_msg` names the aid instead.
+/// Shows the aid of a payment in the answer about its settlement or its cancellation. If an amount cannot be
+/// read, `warn_msg` names the aid instead.
 pub(super) fn show_aid(
     exchange: &Exchange<'_>,
     answer: &mut Answer,
@@ -382,8 +382,8 @@ pub(super) fn show_aid(
 /// cash, because an earlier copy of the message may have been paid. If a later copy was paid, the hospital
 /// knows of the aid, and the payment stands.
 fn reverse_in_background(ledger: LedgerClient, id: RequestId, request: &Request) {
-    // The gateway has tried to reach the ledger for `LEDGER_TIMEOUT`. The middle of that time separates the payments of
-    // earlier copies from those of later ones.
+    // The gateway has tried to reach the ledger for `LEDGER_TIMEOUT`. The middle of that time separates the
+    // payments of earlier copies from those of later ones.
     let cutoff = clock::now() - LEDGER_TIMEOUT / 2;
     let is_later = move |payment: &Payment| {
         let at = payment.at.and_then(|at| SystemTime::try_from(at).ok());

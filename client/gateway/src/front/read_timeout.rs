@@ -1,4 +1,5 @@
-//! The timeout of reads from the ledger. Like a circuit breaker, it fails fast while the ledger cannot be reached.
+//! The timeout of reads from the ledger. Like a circuit breaker, it fails fast while the ledger cannot be
+//! reached.
 
 use crate::error::GatewayError;
 use parking_lot::Mutex;

@@ -1,5 +1,6 @@
-//! Lets a hospital reconcile with the platform. The hospital's books contain the aid, and those of the platform do not.
-//! The aid is therefore subtracted from the amounts that the hospital sends, and added to those that it receives.
+//! Lets a hospital reconcile with the platform. The hospital's books contain the aid, and those of the
+//! platform do not. The aid is therefore subtracted from the amounts that the hospital sends, and added to
+//! those that it receives.
 
 use super::pay::{AnswerSubject, show_aid};
 use super::sums::{AidSum, requested_classes, sum_aid};
@@ -96,8 +97,8 @@ impl Front {
         Ok(Correction::Sent(Box::new(answer)))
     }
 
-    /// Like [`Front::send_without_aid`], for a request that only compares books. If the aid cannot be subtracted, it forwards
-    /// the request as it is, and `warn_msg` has the reason.
+    /// Like [`Front::send_without_aid`], for a request that only compares books. If the aid cannot be
+    /// subtracted, it forwards the request as it is, and `warn_msg` has the reason.
     pub(super) async fn forward_without_aid(
         &self,
         exchange: &Exchange<'_>,

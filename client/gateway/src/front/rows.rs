@@ -1,5 +1,5 @@
-//! The rows in the files of a reconciliation. A file is unpacked once to find the rows that may have aid, and once more to change
-//! them. Only a short note of each such row is kept in between.
+//! The rows in the files of a reconciliation. A file is unpacked once to find the rows that may have aid, and
+//! once more to change them. Only a short note of each such row is kept in between.
 
 use crate::archive::{Archive, Packer};
 use crate::book;
@@ -46,7 +46,8 @@ pub(super) struct Candidate {
     /// The number of its line.
     pub line: u32,
     pub setl_id: Box<str>,
-    /// A hash of its visit, patient and fee. It matches a refund with its settlement, if nothing else connects them.
+    /// A hash of its visit, patient and fee. It matches a refund with its settlement, if nothing else
+    /// connects them.
     pub visit: u64,
     pub is_refund: bool,
     /// True if its amounts can be read, so that it can be changed.

@@ -49,7 +49,8 @@ pub(super) fn booked_on(info: &Fields) -> Option<String> {
 pub(super) struct AidSum {
     /// The aid of settlements less that of cancellations, in fen.
     pub aid: i64,
-    /// The rows that were counted or left out by the ledger's class or day, because the platform's is not known.
+    /// The rows that were counted or left out by the ledger's class or day, because the platform's is not
+    /// known.
     pub assumed: u32,
     /// How many of the `assumed` rows lack a class of the platform.
     pub unclassed: u32,
@@ -125,7 +126,8 @@ struct ClassMatch {
     is_assumed: bool,
 }
 
-/// Compares the classes of a payment with those that `data` names. Returns none if one of the platform's differs.
+/// Compares the classes of a payment with those that `data` names. Returns none if one of the platform's
+/// differs.
 fn match_classes(payment: &Payment, row: &ReconcileRow, data: &Fields) -> Option<ClassMatch> {
     let ledger_classes = [Some(row.insurance.to_string()), Some(row.clearing_type.to_string()), None];
     let mut platform_classes = payment.booked_as.split('/');

@@ -31,8 +31,8 @@ impl TrackedCancellation {
         TrackedCancellation { sent_at: ids::timestamp(msgid), ..named }
     }
 
-    /// Finds the cancellation of an earlier message, with its present state. The message may have been sent under a former
-    /// code, or without `psn_no`.
+    /// Finds the cancellation of an earlier message, with its present state. The message may have been sent
+    /// under a former code, or without `psn_no`.
     pub async fn find(
         ledger: &LedgerClient,
         msgid: &str,
@@ -88,8 +88,8 @@ impl TrackedCancellation {
     /// id, so that a reversal that arrives first blocks it.
     pub async fn send(&self, id: RequestId, payment: &Payment) -> Result<(), GatewayError> {
         if self.find_in(payment).is_none() {
-            // The ledger ignores the number in this step. A random one makes each copy a different request, so that a
-            // second copy with the same id is refused, and not taken for a retry of the first.
+            // The ledger ignores the number in this step. A random one makes each copy a different request,
+            // so that a second copy with the same id is refused, and not taken for a retry of the first.
             let mut first = self.clone();
             first.step.number = RequestId::fresh().to_string();
             match first.record_with_id(id, Step::Sent).await {
@@ -109,7 +109,8 @@ impl TrackedCancellation {
             .cloned()
     }
 
-    /// Records that the platform has not reversed the cancellation. `before` is its state before the withdrawal.
+    /// Records that the platform has not reversed the cancellation. `before` is its state before the
+    /// withdrawal.
     pub async fn restore(mut self, request: &Request, before: &Cancellation) -> Result<(), GatewayError> {
         let payment = self.ledger.payment(&self.step.payment).await.map_err(|_| GatewayError::Unknown)?;
         let now = payment.and_then(|payment| self.find_in(&payment)).unwrap_or_default();

@@ -1,5 +1,5 @@
-//! A cache of the settlements to which this gateway has given no aid. While the ledger cannot be reached, they can still be
-//! cancelled and reversed.
+//! A cache of the settlements to which this gateway has given no aid. While the ledger cannot be reached,
+//! they can still be cancelled and reversed.
 
 use crate::ids::MessageHash;
 use parking_lot::Mutex;

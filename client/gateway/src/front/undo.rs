@@ -1,7 +1,7 @@
 //! Cancels settlements, and reverses messages: first in the ledger, then at the platform.
 //!
-//! The gateway records each step of a cancellation in the ledger, and the ledger decides where the aid is. Copies of a
-//! message may therefore pass several gateways at once.
+//! The gateway records each step of a cancellation in the ledger, and the ledger decides where the aid is.
+//! Copies of a message may therefore pass several gateways at once.
 
 use super::already_cancelled::{Verdict, verdict};
 use super::key_check::cancellation_needs_key;

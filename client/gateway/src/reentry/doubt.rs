@@ -25,7 +25,8 @@ pub enum Doubt {
     OtherNumber,
     /// Its message has the code of another institution, or the ledger has paid the bill to another one.
     OtherInstitution,
-    /// The ledger has paid the bill for another patient, or other rows of the file disagree on who the patient is.
+    /// The ledger has paid the bill for another patient, or other rows of the file disagree on who the
+    /// patient is.
     OtherPatient,
     /// Neither the file nor the ledger has the settlement of a cancellation. A valid one makes the bill void.
     SettlementMissing,
@@ -94,7 +95,8 @@ pub(super) fn has_gone_on(payment: &Payment, rows: &[&TillRow]) -> bool {
     payment.reversed || payment.cancellations.iter().any(is_newer)
 }
 
-/// True unless a row names another patient than its payment. An id that was replaced since still leads to the payment.
+/// True unless a row names another patient than its payment. An id that was replaced since still leads to the
+/// payment.
 async fn is_same_patient(
     ledger: &LedgerClient,
     row: &TillRow,

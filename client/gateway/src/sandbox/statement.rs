@@ -1,5 +1,4 @@
-//! 3201, 3202, 9101 and 9102: a hospital compares its payments with those of the ledger (对总账、对明细账、
-//! 文件上传下载).
+//! 3201, 3202, 9101 and 9102: a hospital compares its payments with those of the ledger (对总账、对明细账、 文件上传下载).
 //!
 //! A cancelled payment has two rows. A reversed one has none, because the hospital does not know that it
 //! was done.

@@ -1,5 +1,4 @@
-//! 2201, 2401, 2204 and 2301: a visit or a stay is registered, and its fees are uploaded (门诊挂号、入院办理、
-//! 费用明细上传).
+//! 2201, 2401, 2204 and 2301: a visit or a stay is registered, and its fees are uploaded (门诊挂号、入院办理、 费用明细上传).
 
 use super::people::Patient;
 use super::{AREA, Context};
@@ -8,7 +7,8 @@ use crate::fields::Fields;
 use crate::message::Output;
 use ring::digest;
 
-/// The names of the fields of a registration. Outpatients and inpatients have different ones for the same things.
+/// The names of the fields of a registration. Outpatients and inpatients have different ones for the same
+/// things.
 struct FieldNames {
     input: &'static str,
     /// The hospital's own number of the visit.

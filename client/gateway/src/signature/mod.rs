@@ -37,8 +37,7 @@ pub trait Family: Send + Sync {
     /// The name in the settings.
     fn name(&self) -> &'static str;
 
-    /// The name of the key that has signed a request. None if the request has no signature of this
-    /// family.
+    /// The name of the key that has signed a request. None if the request has no signature of this family.
     fn key<'a>(&self, headers: &'a HeaderMap) -> Option<&'a str>;
 
     /// True if the signature covers the body.
@@ -49,7 +48,8 @@ pub trait Family: Send + Sync {
     /// The time of the signature.
     fn timestamp(&self, headers: &HeaderMap) -> Option<SystemTime>;
 
-    /// The headers with which a hospital signs this body. Tests send such requests. `nonce` is different for each request.
+    /// The headers with which a hospital signs this body. Tests send such requests. `nonce` is different for
+    /// each request.
     fn sign(&self, key: &Key, body: &[u8], now: SystemTime, nonce: &str) -> Headers;
 
     /// True if the secret has signed this body, at any time.

@@ -1,4 +1,5 @@
-//! The first pass over a table: adds up its amounts, and finds its time, its rounded numbers and its repeated keys.
+//! The first pass over a table: adds up its amounts, and finds its time, its rounded numbers and its repeated
+//! keys.
 
 use super::rounding::{DocumentTally, Rounding, TrailingZeroTally};
 use super::rows::Repeat;

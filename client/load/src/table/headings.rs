@@ -1,5 +1,5 @@
-//! Refuses a column that is not read, although it may change what the rows mean: that a binding has ended, that somebody has
-//! died, or that a part of the quota is used.
+//! Refuses a column that is not read, although it may change what the rows mean: that a binding has ended,
+//! that somebody has died, or that a part of the quota is used.
 
 use encoding_rs::GB18030;
 use spreadsheet::sheet::{Column, ColumnType};

@@ -32,7 +32,8 @@ impl Rounding {
         if self == Rounding::Spreadsheet {
             return value.is_multiple_of(1_000);
         }
-        // Programs print a double exactly, with the fewest digits that identify it, or with 17 or fewer digits.
+        // Programs print a double exactly, with the fewest digits that identify it, or with 17 or fewer
+        // digits.
         let double = value as f64; // the rounding in question
         let exact = double as u64; // it has 18 digits
         exact == value

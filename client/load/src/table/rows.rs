@@ -77,8 +77,8 @@ impl Rows {
         has_row.map_err(|cause| self.table.read_error(cause))
     }
 
-    /// Reads the current row with `read`. None if it is skipped, because it is void or only repeats another one. The error
-    /// is the reason for which it is rejected.
+    /// Reads the current row with `read`. None if it is skipped, because it is void or only repeats another
+    /// one. The error is the reason for which it is rejected.
     pub fn parse<T>(&self, read: impl FnOnce(&Rows) -> Result<T, String>) -> Result<Option<T>, String> {
         let repeat = self.table.findings.repeats.get(&self.line());
         if self.is_skipped_as_void() || matches!(repeat, Some(Repeat::Yields)) {
@@ -200,8 +200,8 @@ impl Rows {
         hasher.finish()
     }
 
-    /// The amount in the kind's first column of money, even if the row is rejected. It is zero without one, and none if it
-    /// cannot be read.
+    /// The amount in the kind's first column of money, even if the row is rejected. It is zero without one,
+    /// and none if it cannot be read.
     pub fn amount(&self) -> Option<i64> {
         match self.table.kind.columns.iter().find(|column| column.kind == ColumnType::Money) {
             Some(column) if self.has(column.en) => self.ledger_fen(column.en).ok(),

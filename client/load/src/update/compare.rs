@@ -1,4 +1,5 @@
-//! The comparison of a file with the ledger: its rows are sorted by person, and many persons are looked up at a time.
+//! The comparison of a file with the ledger: its rows are sorted by person, and many persons are looked up at
+//! a time.
 
 use super::change::{Change, ChangedPerson};
 use super::conflicts::Conflict;
@@ -116,8 +117,8 @@ async fn search(
     Ok(found.collect())
 }
 
-/// Reads the file, and counts the rows that need no lookup in `plan`. Returns the others, and the areas of the province
-/// that they name.
+/// Reads the file, and counts the rows that need no lookup in `plan`. Returns the others, and the areas of
+/// the province that they name.
 fn sort_by_person(
     update: &Update<'_>,
     plan: &mut UpdatePlan,

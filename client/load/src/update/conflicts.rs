@@ -1,5 +1,5 @@
-//! The file of conflicts: an update writes it, and the national agency reviews and loads it. It has no identity numbers,
-//! so it may leave the province.
+//! The file of conflicts: an update writes it, and the national agency reviews and loads it. It has no
+//! identity numbers, so it may leave the province.
 
 use super::change::{Change, ChangeKind};
 use super::row::Facts;
@@ -42,7 +42,8 @@ fn cells(insurance: Insurance, area: &str, status: Status) -> [String; 3] {
         .map(Option::unwrap_or_default)
 }
 
-/// Writes the file beside the export, if there are conflicts. An earlier one may have decisions, and is never replaced.
+/// Writes the file beside the export, if there are conflicts. An earlier one may have decisions, and is never
+/// replaced.
 pub(super) fn write(table: &Table, conflicts: ExternalSorter<Conflict>) -> Result<Option<PathBuf>, CliError> {
     let mut conflicts = conflicts.into_sorted()?.peekable();
     if conflicts.peek().is_none() {

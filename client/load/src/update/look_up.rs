@@ -227,7 +227,8 @@ impl PersonLookup<'_> {
         Ok(residents.map(|row| Waiting { line: row.line, person, until }).collect())
     }
 
-    /// Asks if an area's row continues an insurance that another area of the province has stopped (rule `move-new-job`).
+    /// Asks if an area's row continues an insurance that another area of the province has stopped (rule
+    /// `move-new-job`).
     async fn continuation(&self, row: &Facts, presence: Presence) -> Result<Continuation, CliError> {
         let agency = self.update.agency;
         let present = presence.insurance().map(|present| (present.insurance, present.status));

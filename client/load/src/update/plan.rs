@@ -52,8 +52,8 @@ pub(super) struct Planner<'a> {
 }
 
 impl Planner<'_> {
-    /// Plans for a person with at least one row. `person` is none if the ledger shows none, which it also does for a
-    /// person of another agency. The error is the reason for which all the rows are rejected.
+    /// Plans for a person with at least one row. `person` is none if the ledger shows none, which it also
+    /// does for a person of another agency. The error is the reason for which all the rows are rejected.
     pub fn plan(
         &self,
         mut rows: Vec<Statement>,
@@ -134,8 +134,8 @@ impl Planner<'_> {
         Ok(changes.map_or(Plan::LeftOut, |changes| Plan::Changes { line: *line, changes }))
     }
 
-    /// The line of a stopped insurance of the ledger's kind in another area of the province. The person may have moved
-    /// there, which ends no relation, or may have left it long ago.
+    /// The line of a stopped insurance of the ledger's kind in another area of the province. The person may
+    /// have moved there, which ends no relation, or may have left it long ago.
     fn stopped_in_other_area(&self, rows: &[Statement], person: &v1::Person) -> Option<u64> {
         let is_next_door = |area: &String| *area != person.area && area.starts_with(self.scope.province());
         let is_stopped = |row: &Facts| row.status == Status::Stopped && order::is_of_same_kind(row, person);
@@ -210,7 +210,8 @@ impl Planner<'_> {
         Ok(changes)
     }
 
-    /// The changes for a person who is not insured with the agency in the ledger. None if the person is left out.
+    /// The changes for a person who is not insured with the agency in the ledger. None if the person is left
+    /// out.
     fn enrolment(&self, row: &Facts, presence: Presence) -> Result<Option<Vec<Change>>, String> {
         if self.is_of_other_agency(row) {
             return Ok(None);
@@ -284,8 +285,8 @@ impl Planner<'_> {
         Ok(registration.into_iter().chain(day.map(|day| Change::DateDeath { day })).collect())
     }
 
-    /// The changes for a row whose insurance has not ended. The move comes last, because an area's agency cannot act for
-    /// a person who has left it, and because an open hold prevents it.
+    /// The changes for a row whose insurance has not ended. The move comes last, because an area's agency
+    /// cannot act for a person who has left it, and because an open hold prevents it.
     fn insurance_changes(&self, row: &Facts, person: &v1::Person) -> Result<Vec<Change>, String> {
         let mut changes = Vec::new();
         let mut area = &person.area;

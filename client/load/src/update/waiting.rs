@@ -44,7 +44,8 @@ fn day(end: SystemTime) -> String {
     wire::format_day(Stamp(since_epoch.as_millis() as u64).day())
 }
 
-/// Lists the rows beside the table, in place of the list of an earlier run. Returns the path, if there are any.
+/// Lists the rows beside the table, in place of the list of an earlier run. Returns the path, if there are
+/// any.
 pub(super) fn write(table: &Table, mut rows: Vec<Waiting>) -> Result<Option<PathBuf>, CliError> {
     let path = table.path.with_extension("waiting.csv");
     if rows.is_empty() && !path.exists() {

@@ -1,11 +1,12 @@
-//! Translates English texts that arrive already formatted, by parsing them back into a template and its values.
+//! Translates English texts that arrive already formatted, by parsing them back into a template and its
+//! values.
 //!
-//! This is needed for the messages of nodes: they arrive over the network as text, from nodes of any version. It also
-//! serves libraries that offer only text, such as clap and the operating system. An error of our own that is at hand as
-//! a typed value is translated from its fields with [`tr!`](crate::tr) instead.
+//! This is needed for the messages of nodes: they arrive over the network as text, from nodes of any version.
+//! It also serves libraries that offer only text, such as clap and the operating system. An error of our own
+//! that is at hand as a typed value is translated from its fields with [`tr!`](crate::tr) instead.
 //!
-//! A text without values is a key of the catalogue. Any other one is matched with the few templates of its [`Source`].
-//! Its values stay as they are, unless the Chinese names their source: `{why:system}`.
+//! A text without values is a key of the catalogue. Any other one is matched with the few templates of its
+//! [`Source`]. Its values stay as they are, unless the Chinese names their source: `{why:system}`.
 
 use crate::i18n::{PARTS, chinese, fill, is_chinese, literals, placeholders};
 use std::cmp::Reverse;
@@ -60,8 +61,8 @@ impl Source {
         self.within(text).unwrap_or_else(|| text.to_owned())
     }
 
-    /// Translates a text of this source for use within a Chinese sentence. Returns none if it would stay in English,
-    /// because the whole sentence is then better left in English.
+    /// Translates a text of this source for use within a Chinese sentence. Returns none if it would stay in
+    /// English, because the whole sentence is then better left in English.
     pub fn within(self, text: &str) -> Option<String> {
         if !is_chinese() {
             return None;

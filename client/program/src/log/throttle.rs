@@ -31,7 +31,8 @@ impl<K> Default for Throttle<K> {
 }
 
 impl<K: Ord> Throttle<K> {
-    /// Counts an event. If it is time for a line, returns the number of events of its kind since the last one.
+    /// Counts an event. If it is time for a line, returns the number of events of its kind since the last
+    /// one.
     pub fn record(&self, kind: K) -> Option<u64> {
         self.record_at(Some(kind), Instant::now())
     }

@@ -1,7 +1,8 @@
 //! Explains why a text is not TOML, or not the settings that were expected.
 //!
-//! The parser has dozens of English messages, and offers them only as text. People make few kinds of mistakes, so each
-//! kind has an explanation of its own here. No explanation quotes a value, which could be a secret.
+//! The parser has dozens of English messages, and offers them only as text. People make few kinds of
+//! mistakes, so each kind has an explanation of its own here. No explanation quotes a value, which could be a
+//! secret.
 
 use super::value::{INVALID_DURATION, INVALID_SIZE};
 use crate::text::{is_blank, to_half_width};

@@ -19,8 +19,8 @@ pub struct Identity<'a> {
     pub key_file: &'a Path,
 }
 
-/// TLS 1.2 and 1.3 towards a server. `ca_file` has the authorities that may have signed the server's certificate, or that
-/// certificate itself.
+/// TLS 1.2 and 1.3 towards a server. `ca_file` has the authorities that may have signed the server's
+/// certificate, or that certificate itself.
 pub fn client_config(ca_file: &Path, identity: Option<Identity<'_>>) -> Result<ClientConfig, Message> {
     let verifier = Verifier::new(certificates(ca_file)?).ok_or_else(|| no_certificate(ca_file))?;
     let builder = ClientConfig::builder_with_provider(provider());

@@ -8,7 +8,8 @@ use std::error::Error;
 use std::io;
 use x509_parser::time::ASN1Time;
 
-/// The words of tokio-rustls for a connection that ends during the handshake. The error has no type of its own.
+/// The words of tokio-rustls for a connection that ends during the handshake. The error has no type of its
+/// own.
 const HANDSHAKE_EOF: &str = "tls handshake eof";
 /// The command that makes a certificate which is accepted once it is in the CA file.
 const NEW_CERTIFICATE: &str = "openssl req -x509 -newkey rsa:2048 -nodes -days 825 -subj /CN=HOST \

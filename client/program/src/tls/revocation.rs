@@ -29,8 +29,8 @@ pub fn revocation_key(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
 }
 
 impl RevocationList {
-    /// Reads the lists in a file, which the authorities from `ca_file` must have signed. There is at least one list, so that an
-    /// empty file cannot switch the check off.
+    /// Reads the lists in a file, which the authorities from `ca_file` must have signed. There is at least
+    /// one list, so that an empty file cannot switch the check off.
     pub(crate) fn read_all(
         file: &Path,
         authorities: &[CertificateDer<'_>],

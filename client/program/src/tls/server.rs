@@ -32,15 +32,17 @@ pub struct ServerCertificate {
     fallback: Arc<ServerConfig>,
     /// The end of its validity, in seconds since 1970.
     pub expires: i64,
-    /// True for an RSA key. With it, Windows up to Server 2012 R2 offers none of the cipher suites that rustls has.
+    /// True for an RSA key. With it, Windows up to Server 2012 R2 offers none of the cipher suites that
+    /// rustls has.
     pub is_rsa: bool,
 }
 
 impl ServerCertificate {
     /// Reads a chain of certificates, the service's own first, and its key.
     ///
-    /// If there are authorities of clients, the handshake asks for a certificate of one of them. It takes any or none, and only
-    /// proves that the client has the key. The service must [check](ClientAuthority::check) the certificate itself.
+    /// If there are authorities of clients, the handshake asks for a certificate of one of them. It takes any
+    /// or none, and only proves that the client has the key. The service must [check](ClientAuthority::check)
+    /// the certificate itself.
     pub fn read(identity: Identity<'_>, clients: &[&ClientAuthority]) -> Result<ServerCertificate, Message> {
         let Identity { cert_file, key_file } = identity;
         let chain = certificates(cert_file)?;

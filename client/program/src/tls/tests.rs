@@ -88,7 +88,8 @@ impl Holder {
         Holder { parameters, certificate, key }
     }
 
-    /// Signs a certificate of version 1, as `openssl x509 -req` does before OpenSSL 3.2. It has no version and no extensions.
+    /// Signs a certificate of version 1, as `openssl x509 -req` does before OpenSSL 3.2. It has no version
+    /// and no extensions.
     fn sign_version_1(&self, parameters: CertificateParams) -> Holder {
         let holder = self.sign(parameters);
         let parts = children(&holder.certificate);

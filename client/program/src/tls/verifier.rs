@@ -75,8 +75,8 @@ fn common_name<'a>(name: &'a X509Name<'_>) -> Option<&'a str> {
     name.iter_common_name().last()?.as_str().ok()
 }
 
-/// True for the certificate that a MySQL server makes at its first start. Its authority is made with it, and serves no other
-/// server. The certificate for clients from the same authority has another name.
+/// True for the certificate that a MySQL server makes at its first start. Its authority is made with it, and
+/// serves no other server. The certificate for clients from the same authority has another name.
 fn is_generated_by_mysql(certificate: &X509Certificate<'_>) -> bool {
     let is_named = |name, end| {
         common_name(name).is_some_and(|name| name.starts_with("MySQL_Server_") && name.ends_with(end))

@@ -199,7 +199,8 @@ impl ClusterTracker {
         Ok(cluster)
     }
 
-    /// Fails if a restore has replaced a cluster, if there are rivals, or if it has another ledger. Streams call this for each message.
+    /// Fails if a restore has replaced a cluster, if there are rivals, or if it has another ledger. Streams
+    /// call this for each message.
     pub(crate) fn check(&self, cluster: &Cluster) -> Result<(), Status> {
         if self.seen().rival.is_some() {
             return Err(Status::unavailable(

@@ -21,7 +21,8 @@
 //! ```
 //!
 //! The texts have the formats of C2SP, the Community Cryptography Specification Project (c2sp.org), for
-//! transparency logs ("tlog"). A *head* is the tree's size and root, and a *witness* is a node that signs heads.
+//! transparency logs ("tlog"). A *head* is the tree's size and root, and a *witness* is a node that signs
+//! heads.
 //!
 //! `node/src/notary/` keeps the tree, and makes the proofs.
 

@@ -76,7 +76,8 @@ pub fn check_seal(
 /// True if a system with these names may sign transactions of a caller.
 ///
 /// An agency may sign for all institutions of its province. So its signatures stay valid after an institution
-/// has moved to another area. A bridge may sign only some of its province's transactions, which [`may_sign_call`] knows.
+/// has moved to another area. A bridge may sign only some of its province's transactions, which
+/// [`may_sign_call`] knows.
 pub fn may_sign(names: &[Name], caller: &Caller) -> bool {
     let shares_province = |name: &Name| match (name, caller) {
         (Name::Agency(area), Caller::Institution(code)) => {

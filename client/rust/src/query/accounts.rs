@@ -74,8 +74,8 @@ impl Client {
         Ok(accounts)
     }
 
-    /// Begins to list what the own book of a province ("32") must show: every account that the province keeps or
-    /// has kept.
+    /// Begins to list what the own book of a province ("32") must show: every account that the province keeps
+    /// or has kept.
     pub async fn book_accounts(&self, province: impl Into<String>) -> Result<BookAccounts, Error> {
         let request =
             pb::ListBookAccountsRequest { province: province.into(), consistency: self.consistency.into() };
@@ -142,8 +142,8 @@ impl BookAccounts {
         self.part.outside
     }
 
-    /// Returns the next rows, or none after the last ones. It must be called as often as [`Accounts::next`], and
-    /// fails in the same way.
+    /// Returns the next rows, or none after the last ones. It must be called as often as [`Accounts::next`],
+    /// and fails in the same way.
     pub async fn next(&mut self) -> Result<Option<Vec<pb::BookAccount>>, Error> {
         while self.part.rows.is_empty() && !self.part.last {
             self.part = next_message(&mut self.stream).await?;

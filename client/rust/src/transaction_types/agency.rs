@@ -72,8 +72,7 @@ impl Client {
         Call::new(self, pb::Payout { person: person.into(), reason: reason as i32, amount: None })
     }
 
-    /// Moves the insurance to another area of the same province. The account, relations and quotas
-    /// stay.
+    /// Moves the insurance to another area of the same province. The account, relations and quotas stay.
     pub fn move_within_province(
         &self,
         person: impl Into<String>,

@@ -7,8 +7,9 @@ use crate::request::RequestId;
 use proto::v1::{self as pb, CredentialKind};
 
 impl Client {
-    /// Says that relatives should pay up to `amount` of a bill. The highest revision counts, so revisions are safe in
-    /// any order, and zero cancels the bill. [`Success::bill_revised`](crate::Success::bill_revised) has the aid.
+    /// Says that relatives should pay up to `amount` of a bill. The highest revision counts, so revisions are
+    /// safe in any order, and zero cancels the bill. [`Success::bill_revised`](crate::Success::bill_revised)
+    /// has the aid.
     ///
     /// See also [`Call::exact`].
     pub fn revise_bill(

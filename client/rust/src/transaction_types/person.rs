@@ -36,8 +36,9 @@ impl Client {
         Call::new(self, pb::ProposeRelation { donor, beneficiary, kinship: kinship as i32, direct: None })
     }
 
-    /// Proposes a relation like [`Client::propose_relation`], and enrols the parties whom the ledger does not know.
-    /// Name the insurance of at least one, with [`Call::donor_enrolment`] or [`Call::beneficiary_enrolment`].
+    /// Proposes a relation like [`Client::propose_relation`], and enrols the parties whom the ledger does not
+    /// know. Name the insurance of at least one, with [`Call::donor_enrolment`] or
+    /// [`Call::beneficiary_enrolment`].
     pub fn enrol_and_propose(
         &self,
         donor: impl Into<String>,

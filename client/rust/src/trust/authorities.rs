@@ -160,7 +160,8 @@ impl Authorities {
         positions.iter().map(|position| &self.lists[*position]).collect()
     }
 
-    /// The same authorities with these revocation lists (DER) in the place of their own. Unreadable ones are left out.
+    /// The same authorities with these revocation lists (DER) in the place of their own. Unreadable ones are
+    /// left out.
     pub fn with_only_lists<'a>(&self, lists: impl IntoIterator<Item = &'a [u8]>) -> Authorities {
         let read = |der: &[u8]| {
             let list = CertRevocationList::from(OwnedCertRevocationList::from_der(der).ok()?);
@@ -396,8 +397,7 @@ fn names_of(certificate: &EndEntityCert<'_>, ledger: &str) -> Result<Vec<Name>, 
     }
     match names.as_slice() {
         [] => Err(CertificateRefused::new("it has no name: gongji cert show prints the expected one")),
-        // A node speaks for the clients whose transactions it forwards, so it must not have another
-        // role.
+        // A node speaks for the clients whose transactions it forwards, so it must not have another role.
         [_, _, ..] if names.iter().any(|name| matches!(name, Name::Node(_))) => {
             Err(CertificateRefused::new("a node's certificate has one name only"))
         }

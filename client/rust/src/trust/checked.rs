@@ -33,9 +33,8 @@ impl<S> fmt::Debug for Checked<S> {
 }
 
 impl<S> Checked<S> {
-    /// Checks the certificate at the other end of a connection, and returns its holder. `ledger` is
-    /// the ledger of this end's certificate. `usage` is the required usage of the other end's
-    /// certificate.
+    /// Checks the certificate at the other end of a connection, and returns its holder. `ledger` is the
+    /// ledger of this end's certificate. `usage` is the required usage of the other end's certificate.
     ///
     /// # Errors
     /// The reason why the certificate is refused.

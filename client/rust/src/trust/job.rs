@@ -7,7 +7,8 @@ use std::fmt;
 
 /// The maximum length of a person's login in a job name.
 const MAX_PERSON_CHARS: usize = 32;
-/// The length of the shortest number of an identity card. The ledger records names, and no such number may enter it.
+/// The length of the shortest number of an identity card. The ledger records names, and no such number may
+/// enter it.
 const IDENTITY_CARD_DIGITS: usize = 15;
 
 /// The agency for which the holder of a name works.
@@ -62,7 +63,8 @@ impl Office {
         }
     }
 
-    /// True for this agency itself, and for the areas of a province. No province is a part of the national agency.
+    /// True for this agency itself, and for the areas of a province. No province is a part of the national
+    /// agency.
     pub fn contains(self, other: Office) -> bool {
         self == other || matches!(self, Office::Province(own) if other.province() == Some(own))
     }
@@ -145,8 +147,8 @@ impl Job {
     }
 }
 
-/// True for a text that may stand for a member of staff: at most 32 letters, digits, dots, hyphens and underscores, and no
-/// identity number.
+/// True for a text that may stand for a member of staff: at most 32 letters, digits, dots, hyphens and
+/// underscores, and no identity number.
 pub fn is_login(person: &str) -> bool {
     let mut numbers = person.split(|character: char| !character.is_ascii_digit());
     is_person(person)

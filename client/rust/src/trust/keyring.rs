@@ -113,7 +113,8 @@ pub enum Purpose {
 }
 
 impl Purpose {
-    /// Ranks a certificate for this purpose. The lowest rank fits best: it is that of the name with the most rights.
+    /// Ranks a certificate for this purpose. The lowest rank fits best: it is that of the name with the most
+    /// rights.
     fn rank(&self, pair: &CertificateKeyPair) -> usize {
         // Staff and readers may read all that their agency may. The jobs of programs may not.
         let is_personal = |name: &Name| matches!(name, Name::Job(Job::Staff { .. } | Job::Reader { .. }));
@@ -330,7 +331,8 @@ struct FolderContents {
 }
 
 impl FolderContents {
-    /// Counts a list that cannot be used as unreadable, so that it does not keep the other files from taking effect.
+    /// Counts a list that cannot be used as unreadable, so that it does not keep the other files from taking
+    /// effect.
     fn mark_bad_lists_unreadable(&mut self, checked: &Files) {
         self.files.retain(|name, bytes| {
             let is_new_list = name.ends_with(".crl") && checked.get(name) != Some(bytes);

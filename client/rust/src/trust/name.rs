@@ -15,8 +15,7 @@ const SCHEME: &str = "spiffe://";
 pub enum Name {
     /// `national`: the national agency.
     National,
-    /// `province/32`: a province's agency. It also speaks for the agencies and institutions of the
-    /// province.
+    /// `province/32`: a province's agency. It also speaks for the agencies and institutions of the province.
     Province(u8),
     /// `agency/320500`: the agency of an area. It also speaks for the institutions of the area.
     Agency(u32),

@@ -218,8 +218,7 @@ pub struct NodeConnector {
     node: Option<u64>,
 }
 
-/// Removes the wrapping of the TLS library from the reason why this end refuses the other end's
-/// certificate.
+/// Removes the wrapping of the TLS library from the reason why this end refuses the other end's certificate.
 fn unwrap_tls_error(error: io::Error) -> io::Error {
     let reason = match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
         Some(Error::InvalidCertificate(CertificateError::Other(OtherError(reason)))) => reason.to_string(),

@@ -99,8 +99,7 @@ impl FakeLedger {
             index: decided.len() as u64 + 1,
             ..pb::Result::default()
         };
-        // The real ledger does not remember refusals because of the id's time, or before it has
-        // begun.
+        // The real ledger does not remember refusals because of the id's time, or before it has begun.
         if !matches!(refuse, Some(Reason::RequestTooEarly | Reason::RequestExpired | Reason::NotBegun)) {
             decided.insert(transaction.request_id.clone(), result.clone());
         }

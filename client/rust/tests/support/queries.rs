@@ -38,8 +38,7 @@ impl Query for FakeNode {
         &self,
         request: Request<pb::ListRelationsRequest>,
     ) -> Result<Response<pb::ListRelationsResponse>, Status> {
-        // There are seven relations, in pages of the requested size. The token is the start of the
-        // next page.
+        // There are seven relations, in pages of the requested size. The token is the start of the next page.
         let request = request.into_inner();
         let start: u64 = request.page_token.parse().unwrap_or(0);
         let end = (start + u64::from(request.page_size.max(1))).min(7);

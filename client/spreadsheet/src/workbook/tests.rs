@@ -214,7 +214,8 @@ fn each_format_is_read_as_an_office_writes_it() {
     }
 }
 
-/// LibreOffice 7.4 has saved the samples, except `formula.xls`, which the library xlwt has written without a result.
+/// LibreOffice 7.4 has saved the samples, except `formula.xls`, which the library xlwt has written without a
+/// result.
 #[test]
 fn what_another_format_than_xlsx_does_not_show_is_refused() {
     for (names, cause) in [

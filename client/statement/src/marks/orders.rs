@@ -88,8 +88,8 @@ fn direction(reader: &TableReader) -> Result<Direction, String> {
     reader.read("direction", || tr!("a direction such as 应付"), parse_direction)
 }
 
-/// The mark of the current row in the sheet of lines: its `own`, or else that of the order that covers it. Adds the line
-/// to the sum of that order.
+/// The mark of the current row in the sheet of lines: its `own`, or else that of the order that covers it.
+/// Adds the line to the sum of that order.
 pub fn effective_mark(
     orders: &mut [Order],
     line: &TableReader,

@@ -21,7 +21,8 @@ pub struct Choice {
     /// Another folder with log archives
     #[arg(long, value_name = "DIR")]
     log: Option<PathBuf>,
-    /// The last log index to restore, or a time in Beijing such as 2027-01-01T09:30:00 [default: all that is there]
+    /// The last log index to restore, or a time in Beijing such as 2027-01-01T09:30:00 [default: all that is
+    /// there]
     #[arg(long, value_name = "INDEX|TIME", value_parser = until)]
     pub(crate) until: Option<Until>,
     /// The id of the cluster, if the folder has backups of several

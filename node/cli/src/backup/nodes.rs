@@ -1,4 +1,5 @@
-//! Chooses the node from which a backup is taken. The stale data of a node that is cut off must not count as a fresh backup.
+//! Chooses the node from which a backup is taken. The stale data of a node that is cut off must not count as
+//! a fresh backup.
 
 use crate::backup::Error;
 use crate::connect::{Connection, Nodes, connect, connect_to_node, host_and_port};
@@ -27,7 +28,8 @@ pub(crate) struct NodeResult<T> {
     pub freshness: Result<u64, Error>,
 }
 
-/// Tries one node after the other until the request succeeds. Nodes that are least important for payments come first.
+/// Tries one node after the other until the request succeeds. Nodes that are least important for payments
+/// come first.
 pub(crate) async fn try_each_node<T>(
     nodes: &Nodes,
     mut request: impl AsyncFnMut(&Connection) -> Result<T, Error>,
@@ -99,8 +101,8 @@ fn may_operate(info: &v1::ServerInfoResponse, node: u64) -> bool {
     info.names.is_empty() || info.names.iter().any(covers)
 }
 
-/// The addresses to try, in order: learners, followers, the leader, nodes that lag, and last the `connected` node if
-/// the list lacks it.
+/// The addresses to try, in order: learners, followers, the leader, nodes that lag, and last the `connected`
+/// node if the list lacks it.
 fn addresses_by_preference(
     status: &v1::StatusResponse,
     info: &v1::ServerInfoResponse,
@@ -135,7 +137,8 @@ fn addresses_by_preference(
     addresses
 }
 
-/// The first node that reaches a leader with a quorum, with its list of the nodes. If there is none, the first that answers.
+/// The first node that reaches a leader with a quorum, with its list of the nodes. If there is none, the
+/// first that answers.
 async fn connect_to_fresh_node(nodes: &Nodes) -> Result<(Connection, v1::StatusResponse), Error> {
     let first = connect(nodes, Purpose::Operate).await?;
     let status = first.status().await?;
@@ -152,7 +155,8 @@ async fn connect_to_fresh_node(nodes: &Nodes) -> Result<(Connection, v1::StatusR
     Ok((first, status))
 }
 
-/// The last index that the leader has applied. Fails unless the nodes in this list have a leader and a quorum.
+/// The last index that the leader has applied. Fails unless the nodes in this list have a leader and a
+/// quorum.
 fn leader_applied_index(status: &v1::StatusResponse) -> Result<u64, Error> {
     let has_quorum = status.margin.is_some_and(|margin| margin.spare >= 0);
     let leaders = status.nodes.iter().filter(|node| has_quorum && node.role() == Role::Leader);

@@ -78,7 +78,8 @@ pub(crate) fn test_restore(plan: &RestorePlan, scratch: Option<&Path>) -> Result
     Err(CliError::new(Exit::Differs, tr!("the audit of the backup has findings")).next("gongji audit"))
 }
 
-/// Refuses a test restore that could fill its disk. On the disk of the backups, it also leaves room for the next full one.
+/// Refuses a test restore that could fill its disk. On the disk of the backups, it also leaves room for the
+/// next full one.
 fn check_room(plan: &RestorePlan, scratch: &Path) -> Result<(), CliError> {
     let folder = BackupFolder::list(folder_of(&plan.path)).map_err(from_fault)?;
     let base = folder.backups.iter().find(|(_, head)| head.is_base_of(&plan.backup)).map(|(path, _)| path);

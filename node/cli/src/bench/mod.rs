@@ -25,8 +25,7 @@ use testbed::delay::Relays;
 use testbed::setup::{create_families, create_funded_families, hold_externally, register};
 use workload::{Family, Kind, Mix, Plan, TrafficProfile};
 
-/// The balance of each donor's account and of each quota, in fen. It is enough for hours of
-/// traffic.
+/// The balance of each donor's account and of each quota, in fen. It is enough for hours of traffic.
 const CREDIT_FEN: u64 = 10_000_000 * 100;
 const QUOTA_FEN: u64 = 5_000_000 * 100;
 /// The largest single payment, in fen.
@@ -42,8 +41,8 @@ const CONVERGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The arguments of the command.
 #[derive(Debug, clap::Args)]
 pub struct BenchArgs {
-    /// Measure this running cluster; repeat it, or separate by commas. Its people and payments stay in the ledger: never
-    /// measure a cluster in use
+    /// Measure this running cluster; repeat it, or separate by commas. Its people and payments stay in the
+    /// ledger: never measure a cluster in use
     #[arg(long = "addr", value_name = "HOST:PORT", value_delimiter = ',', conflicts_with = "local")]
     addresses: Vec<String>,
     /// The folder of your certificates, for --addr [default: ~/.config/gongji]
@@ -58,7 +57,8 @@ pub struct BenchArgs {
     /// Hold back everything between two child processes for so many milliseconds, in each direction
     #[arg(long, value_name = "MS", conflicts_with = "addresses", value_parser = clap::value_parser!(u16).range(1..=200))]
     delay: Option<u16>,
-    /// Share of each kind of transaction. Accounts are held externally, unless the mix has settle, refund or set_quota
+    /// Share of each kind of transaction. Accounts are held externally, unless the mix has settle, refund or
+    /// set_quota
     #[arg(long, default_value = mix::DEFAULT, value_parser = mix::parse)]
     mix: Mix,
     /// Callers at once [default: 256, with batches 8]
@@ -78,7 +78,8 @@ pub struct BenchArgs {
     #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u32).range(0..=3_600))]
     warm_up: u32,
     /// unary: a Submit per transaction; stream: the SDK's batching submitter; batch: SubmitBatch with --batch
-    /// transactions; http: unary, and then the same by HTTP and JSON [default: stream, with --batch above 1 batch]
+    /// transactions; http: unary, and then the same by HTTP and JSON [default: stream, with --batch above 1
+    /// batch]
     #[arg(long, value_enum)]
     mode: Option<Mode>,
     /// Donors, each with a beneficiary

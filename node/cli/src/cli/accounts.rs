@@ -1,5 +1,5 @@
-//! `gongji accounts`: lists and sums the accounts of a province or an area at one log index, and compares them with
-//! its own book.
+//! `gongji accounts`: lists and sums the accounts of a province or an area at one log index, and compares
+//! them with its own book.
 
 mod compare;
 

@@ -11,7 +11,8 @@ use std::path::{Path, PathBuf};
 pub struct AuditLogArgs {
     /// The node's data directory
     data_dir: PathBuf,
-    /// A copy of trail-ends/latest.end that was kept elsewhere. The log must still have all that it has signed
+    /// A copy of trail-ends/latest.end that was kept elsewhere. The log must still have all that it has
+    /// signed
     #[arg(long = "end", value_name = "FILE")]
     ends: Vec<PathBuf>,
     /// The published keys of the nodes [default: the key in the data directory]

@@ -53,7 +53,8 @@ pub enum BackupCommand {
         #[arg(short, long, value_enum, default_value = "table")]
         output: Output,
     },
-    /// Restores a backup into a temporary folder, and audits its ledger. Of a folder, it checks the newest backup of each cluster
+    /// Restores a backup into a temporary folder, and audits its ledger. Of a folder, it checks the newest
+    /// backup of each cluster
     Verify {
         #[command(flatten)]
         choice: Choice,

@@ -136,7 +136,8 @@ async fn mark_step_done(
     ensure_done(client.acting_as(Scope { code }.caller()).call(report).send().await?)
 }
 
-/// Compares the book, and tells the ledger. Returns whether it agrees, or none if this machine has nothing to compare with.
+/// Compares the book, and tells the ledger. Returns whether it agrees, or none if this machine has nothing to
+/// compare with.
 async fn compare(
     args: &CatchUpArgs,
     client: &Client,

@@ -24,7 +24,8 @@ const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The commands of `gongji cluster`.
 #[derive(Debug, clap::Subcommand)]
 pub enum ClusterCommand {
-    /// Forms a cluster, or fills a restored one. Give a voter's address as --addr, and repeat it until all members are in
+    /// Forms a cluster, or fills a restored one. Give a voter's address as --addr, and repeat it until all
+    /// members are in
     Init {
         #[command(flatten)]
         nodes: Nodes,
@@ -89,7 +90,8 @@ pub enum ClusterCommand {
         #[arg(short, long, value_enum, default_value = "table")]
         output: Output,
     },
-    /// Lets the cluster replace absent voters, and return the lead to preferred nodes. Without options, shows the settings
+    /// Lets the cluster replace absent voters, and return the lead to preferred nodes. Without options, shows
+    /// the settings
     Autopilot(autopilot::AutopilotArgs),
     /// Checks that your nodes are members of the cluster at --addr, and prints the commands that are missing
     Check(check::CheckArgs),

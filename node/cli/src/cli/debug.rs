@@ -20,8 +20,8 @@ const MAX_LOG_BYTES: u64 = 16 << 20;
 /// The commands of `gongji debug`.
 #[derive(Debug, clap::Subcommand)]
 pub enum DebugCommand {
-    /// Writes the status, metrics, settings and last log lines of every node that answers into one file, without ids
-    /// of persons or keys
+    /// Writes the status, metrics, settings and last log lines of every node that answers into one file,
+    /// without ids of persons or keys
     Bundle {
         #[command(flatten)]
         nodes: Nodes,
@@ -74,7 +74,8 @@ pub async fn run(command: DebugCommand) -> Result<Exit, CliError> {
 }
 
 impl Bundle {
-    /// Asks the given nodes, and all members that the first one knows. Returns the number of those that answered.
+    /// Asks the given nodes, and all members that the first one knows. Returns the number of those that
+    /// answered.
     async fn collect_all(&mut self, first: &Connection, nodes: &Nodes) -> usize {
         let mut addresses: BTreeSet<String> =
             nodes.addresses.iter().map(|given| host_and_port(given).into()).collect();

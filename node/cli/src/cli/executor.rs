@@ -3,8 +3,8 @@
 use futures::future::LocalBoxFuture;
 use tokio::runtime::Builder;
 
-/// The fewest threads of a node's runtime. A disk that hangs blocks the threads that apply entries and write the log, and
-/// the node must still be able to report its status.
+/// The fewest threads of a node's runtime. A disk that hangs blocks the threads that apply entries and write
+/// the log, and the node must still be able to report its status.
 const MIN_NODE_THREADS: usize = 4;
 
 /// Runs a command on a new runtime with one thread per core. More threads would only add contention and

@@ -34,7 +34,8 @@ pub enum LedgerCommand {
     Verify {
         /// The file of `gongji ledger export --seals`
         file: PathBuf,
-        /// Folder with the authority's certificate, ca.crt. No other file is needed [default: as for every command]
+        /// Folder with the authority's certificate, ca.crt. No other file is needed [default: as for every
+        /// command]
         #[arg(long, value_name = "DIR")]
         certs: Option<PathBuf>,
     },
@@ -64,7 +65,8 @@ pub struct ExportArgs {
     /// Adds the signatures of the senders, for `gongji ledger verify`
     #[arg(long)]
     seals: bool,
-    /// The transactions: those of your own callers, or also those of others about your persons, institutions and money
+    /// The transactions: those of your own callers, or also those of others about your persons, institutions
+    /// and money
     #[arg(long, value_enum, default_value = "caller")]
     by: Selection,
 }
@@ -197,7 +199,8 @@ async fn connect_and_plan(args: &ExportArgs) -> Result<(Connection, ExportRange)
     }
 }
 
-/// Asks a node for the range of the export. Only a leader knows the last index, so a node without a leader may lag far behind.
+/// Asks a node for the range of the export. Only a leader knows the last index, so a node without a leader
+/// may lag far behind.
 async fn plan(args: &ExportArgs, node: &Connection) -> Result<ExportRange, CliError> {
     let reply = status(args, node).await?;
     let applied = reply.nodes.first().map_or(0, |status| status.applied_index);

@@ -48,7 +48,8 @@ pub struct FeedArgs {
     /// Do not stop at the present: wait for new events, until SIGTERM or Ctrl-C
     #[arg(long)]
     follow: bool,
-    /// Append to this file, each event exactly once; FILE.cursor keeps the place at which the next run goes on
+    /// Append to this file, each event exactly once; FILE.cursor keeps the place at which the next run goes
+    /// on
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// The format: json with one event per line, or csv with one posting per row

@@ -22,7 +22,8 @@ pub struct GatewayArgs {
     nodes: Nodes,
     #[command(flatten)]
     source: SettingsSource,
-    /// Only check the settings file, the files that it names, TLS with the platform, and the certificate and the key for the ledger
+    /// Only check the settings file, the files that it names, TLS with the platform, and the certificate and
+    /// the key for the ledger
     #[arg(long, requires = "config")]
     check: bool,
 }
@@ -37,7 +38,8 @@ struct SettingsSource {
     /// The address for hospitals [default: that of the settings file, or 127.0.0.1:7704]
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<SocketAddr>,
-    /// Log level: error, warn, info, debug; debug has a line for each request [default: that of the settings file, or info]
+    /// Log level: error, warn, info, debug; debug has a line for each request [default: that of the settings
+    /// file, or info]
     #[arg(long, value_name = "LEVEL")]
     log_level: Option<String>,
     /// Format of the log lines on stderr

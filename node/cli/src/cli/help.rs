@@ -1,4 +1,5 @@
-//! Groups the commands in the program's help, and adds examples to the help of each. [`program::help`] translates the help and the usage errors.
+//! Groups the commands in the program's help, and adds examples to the help of each. [`program::help`]
+//! translates the help and the usage errors.
 
 use clap::builder::StyledStr;
 use clap::{Command, Parser};
@@ -29,7 +30,8 @@ fn groups() -> [(String, &'static str); 6] {
     ]
 }
 
-/// Lists the commands in groups. clap has only one heading for all of them, so the list is a part of the template.
+/// Lists the commands in groups. clap has only one heading for all of them, so the list is a part of the
+/// template.
 fn with_groups(program: Command) -> Command {
     let header = program.get_styles().get_header();
     let literal = program.get_styles().get_literal();

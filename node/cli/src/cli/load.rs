@@ -1,5 +1,5 @@
-//! `gongji load`: brings the persons, balances, bindings and institutions of a province's book into the ledger. The crate `load` does
-//! the work.
+//! `gongji load`: brings the persons, balances, bindings and institutions of a province's book into the
+//! ledger. The crate `load` does the work.
 
 mod conflicts;
 mod daily;
@@ -63,11 +63,13 @@ pub enum LoadCommand {
     Institutions {
         #[command(flatten)]
         args: LoadArgs,
-        /// The most institutions that the file may stop [default: 1 % of those that take payments, and at least 10]
+        /// The most institutions that the file may stop [default: 1 % of those that take payments, and at
+        /// least 10]
         #[arg(long, value_name = "N")]
         max_ended: Option<u64>,
     },
-    /// Loads the daily exports that are put into a folder, and then compares the book. Run it every few minutes
+    /// Loads the daily exports that are put into a folder, and then compares the book. Run it every few
+    /// minutes
     Daily(daily::DailyArgs),
     /// Decides the conflicts and disputed deaths that an update has listed, as the national agency
     Conflicts(conflicts::ConflictsArgs),

@@ -2,8 +2,8 @@
 //!
 //! [`run`] parses the arguments with clap and calls the function `run` of a command. The help texts are the
 //! doc comments of the arguments. [`crate::remote`] finds a node that answers, [`crate::show`] prints tables,
-//! and [`crate::json`] prints and reads JSON. Tables, statements and loading are the crates `spreadsheet`, `statement`
-//! and `load`. Every error is a [`crate::cli_error::CliError`] with an exit code.
+//! and [`crate::json`] prints and reads JSON. Tables, statements and loading are the crates `spreadsheet`,
+//! `statement` and `load`. Every error is a [`crate::cli_error::CliError`] with an exit code.
 
 pub mod accounts;
 pub mod audit;

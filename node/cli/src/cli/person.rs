@@ -26,11 +26,13 @@ pub enum PersonCommand {
     },
     /// Prints the fingerprint by which the ledger knows a key
     Fingerprint(PersonKeyArgs),
-    /// Prints the id for each row of the standard input: NUMBER, TYPE,NUMBER, or a table with the column certno
+    /// Prints the id for each row of the standard input: NUMBER, TYPE,NUMBER, or a table with the column
+    /// certno
     Ids {
         #[command(flatten)]
         key: PersonKeyArgs,
-        /// Print csv with this column of the table before each id, and go on after rows that get none; may be repeated
+        /// Print csv with this column of the table before each id, and go on after rows that get none; may be
+        /// repeated
         #[arg(long, value_name = "HEADING")]
         with_column: Vec<String>,
         #[command(flatten)]

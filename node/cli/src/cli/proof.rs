@@ -31,7 +31,8 @@ pub enum ProofCommand {
         /// Write the head to this file
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
-        /// An earlier head, such as last month's. The new one then proves that the ledger still has that history
+        /// An earlier head, such as last month's. The new one then proves that the ledger still has that
+        /// history
         #[arg(long, value_name = "FILE")]
         since: Option<PathBuf>,
         #[command(flatten)]

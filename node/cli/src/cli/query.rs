@@ -33,8 +33,7 @@ pub struct QueryArgs {
     what: What,
     #[command(flatten)]
     nodes: Nodes,
-    /// The consistency of the answer: linearizable, local, or at-least=INDEX (with the index of a
-    /// result)
+    /// The consistency of the answer: linearizable, local, or at-least=INDEX (with the index of a result)
     #[arg(long, value_name = "LEVEL", default_value = "linearizable", global = true)]
     consistency: ConsistencyArg,
     /// The format: table for people, json for programs
@@ -74,8 +73,8 @@ impl FromStr for ConsistencyArg {
 enum What {
     #[command(flatten)]
     Record(Record),
-    /// A person's whole page: what would pay a bill, the relations, the payments with the reasons for cash, and the
-    /// entries of the account
+    /// A person's whole page: what would pay a bill, the relations, the payments with the reasons for cash,
+    /// and the entries of the account
     Overview(overview::OverviewArgs),
     /// The relations of a person
     Relations {

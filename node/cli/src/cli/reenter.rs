@@ -29,7 +29,8 @@ pub struct ReenterArgs {
     /// The platform pays no family aid of its own, so the file needs no column family_aid_pay
     #[arg(long)]
     no_family_aid: bool,
-    /// The time that a restore has printed after MISSING, if another one has followed or ledger time was ahead
+    /// The time that a restore has printed after MISSING, if another one has followed or ledger time was
+    /// ahead
     #[arg(long, value_name = "TIME", value_parser = lost_after)]
     lost_after: Option<SystemTime>,
     /// Only list the bills that differ

@@ -1,4 +1,5 @@
-//! `gongji rejoin`: lets a stopped node join the cluster that a restore has made, with the id and the certificate that it has.
+//! `gongji rejoin`: lets a stopped node join the cluster that a restore has made, with the id and the
+//! certificate that it has.
 
 use super::start::Flags;
 use crate::cli_error::{CliError, Exit, from_fault};
@@ -81,7 +82,8 @@ pub async fn run(args: RejoinArgs) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-/// Fails while most other members of the node's cluster still run. The restored cluster may then be a rehearsal.
+/// Fails while most other members of the node's cluster still run. The restored cluster may then be a
+/// rehearsal.
 async fn check_old_cluster_stopped(
     former: &FormerDirectory,
     cluster: &str,

@@ -30,10 +30,12 @@ pub struct RestoreArgs {
 
 #[derive(Debug, clap::Args)]
 pub struct Recover {
-    /// The data directory of a surviving node; repeat it for each. Stop the nodes first; the directories are not changed
+    /// The data directory of a surviving node; repeat it for each. Stop the nodes first; the directories are
+    /// not changed
     #[arg(long, value_name = "DIR", required = true)]
     from: Vec<PathBuf>,
-    /// The folder of the backups, or a folder with its newest file. The command refuses if the archived log goes further
+    /// The folder of the backups, or a folder with its newest file. The command refuses if the archived log
+    /// goes further
     #[arg(long, value_name = "DIR")]
     log: Option<PathBuf>,
     /// Go on without --log, because no backup is left that could be restored
@@ -45,8 +47,8 @@ pub struct Recover {
     /// flag, nothing is changed, and the command reports what may be missing
     #[arg(long)]
     accept_loss: bool,
-    /// The log entry at which all nodes have stopped because of a bug. The new cluster begins before it, and refuses
-    /// transactions that meet such a bug
+    /// The log entry at which all nodes have stopped because of a bug. The new cluster begins before it, and
+    /// refuses transactions that meet such a bug
     #[arg(long, value_name = "INDEX")]
     before_entry: Option<u64>,
 }
@@ -61,7 +63,8 @@ pub struct FirstNode {
     /// address for clients)
     #[arg(long, value_name = "NODE=PEER_ADDR,API_ADDR", value_parser = member)]
     node: v1::Member,
-    /// Go on although the old log is ahead of this machine's clock, because an earlier restore has run on a wrong one
+    /// Go on although the old log is ahead of this machine's clock, because an earlier restore has run on a
+    /// wrong one
     #[arg(long)]
     clock_is_right: bool,
 }

@@ -33,8 +33,8 @@ use v1::Reason;
 pub struct SendArgs {
     #[command(subcommand)]
     call: Call,
-    /// The caller: national, province:32, agency:320500, institution:H41010000001, person:UUID [default: follows from
-    /// your certificate and the fields]
+    /// The caller: national, province:32, agency:320500, institution:H41010000001, person:UUID [default:
+    /// follows from your certificate and the fields]
     #[arg(long, value_parser = scope::caller, global = true)]
     caller: Option<v1::Caller>,
     /// The request id of an earlier attempt, so that the transaction is done only once [default: a new one]

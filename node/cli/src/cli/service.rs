@@ -1,4 +1,5 @@
-//! What the commands of the gateway and the desk share: their ports, their signals, and the line that says they are ready.
+//! What the commands of the gateway and the desk share: their ports, their signals, and the line that says
+//! they are ready.
 
 use crate::cli_error::{CliError, Exit};
 use program::log::LogFormat;

@@ -168,7 +168,8 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     block_on_node(serve(settings, args.stop_with_stdin, args.clock_ahead))
 }
 
-/// Shortens an interval by up to a quarter, differently for each node, so that nodes do not write at the same time.
+/// Shortens an interval by up to a quarter, differently for each node, so that nodes do not write at the same
+/// time.
 fn staggered(interval: u64, node: u64) -> u64 {
     // Fibonacci hashing spreads neighbouring ids.
     let phase = node.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 56;

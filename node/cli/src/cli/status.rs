@@ -1,5 +1,4 @@
-//! `gongji status`: shows the nodes of the cluster, the leader, and if all nodes have the same
-//! state.
+//! `gongji status`: shows the nodes of the cluster, the leader, and if all nodes have the same state.
 
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect, starting_nodes_status};

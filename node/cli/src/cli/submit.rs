@@ -47,7 +47,8 @@ pub struct SubmitArgs {
     /// Change nothing, and show the outcome that each line would have now, without the lines above it
     #[arg(long = "dry-run")]
     forecast: bool,
-    /// Print an example line for a transaction type, such as settle, and send nothing; all prints one for each
+    /// Print an example line for a transaction type, such as settle, and send nothing; all prints one for
+    /// each
     #[arg(long, value_name = "TYPE")]
     example: Option<String>,
     /// The longest time for each batch. After that, its outcome is unknown
@@ -252,8 +253,8 @@ impl FileSubmission<'_> {
         Ok(outcomes)
     }
 
-    /// Sends the lines whose outcomes are not known from an earlier run, and fills in `outcomes`. Returns the lines that
-    /// must be sent again with new request ids.
+    /// Sends the lines whose outcomes are not known from an earlier run, and fills in `outcomes`. Returns the
+    /// lines that must be sent again with new request ids.
     async fn attempt<'a>(
         &mut self,
         pending: &[PendingLine<'a>],

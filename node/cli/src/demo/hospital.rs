@@ -1,5 +1,5 @@
-//! The hospital in Zhengzhou. Its program speaks the national interface with Henan's gateway, which stands in front of
-//! the platform.
+//! The hospital in Zhengzhou. Its program speaks the national interface with Henan's gateway, which stands in
+//! front of the platform.
 
 use super::local::{self, HttpClient, quoted, text};
 use super::platform::{self, CANCEL, REVERSE, SETTLE, time_in_china};

@@ -22,7 +22,8 @@ pub struct Jiangsu {
 }
 
 impl Jiangsu {
-    /// Does what `gongji-bridge take-over` and `gongji-bridge run` do. The date of the changeover must have come.
+    /// Does what `gongji-bridge take-over` and `gongji-bridge run` do. The date of the changeover must have
+    /// come.
     pub async fn go_live(cluster: &Cluster) -> Result<Jiangsu, CliError> {
         let book = Book::default();
         let url = local::serve(book.routes()).await?;

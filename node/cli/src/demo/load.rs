@@ -31,7 +31,8 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 const PAYMENT_INTERVAL: Duration = Duration::from_millis(30);
 /// The payments per top-up of a donor's account and quota.
 const PAYMENTS_PER_CREDIT: u64 = 10;
-/// The rules that may refuse a transaction of the load, because the money is spent, or Jiangsu's bridge is behind.
+/// The rules that may refuse a transaction of the load, because the money is spent, or Jiangsu's bridge is
+/// behind.
 const ALLOWED_REFUSALS: &[Reason] = &[Reason::NotCovered, Reason::BalanceExceeded, Reason::ApplicationsFull];
 
 /// Runs the load, kills the leader, restarts it, and retries every request whose outcome is unknown.

@@ -70,8 +70,7 @@ pub struct DemoArgs {
     /// Number of provinces, each with its node; Jiangsu and Henan are always among them
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u8).range(3..=32))]
     provinces: u8,
-    /// Number of provinces that vote; the others are learners [default: all up to 5 provinces,
-    /// else 7]
+    /// Number of provinces that vote; the others are learners [default: all up to 5 provinces, else 7]
     #[arg(long, value_parser = clap::value_parser!(u8).range(3..=32))]
     voters: Option<u8>,
     /// Keep the nodes' data here, in a new or empty directory [default: a temporary one, removed at the end]

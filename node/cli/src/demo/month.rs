@@ -21,7 +21,8 @@ use workload::{Family, Plan, Request, hospital, month_of, settle};
 
 /// The number of families all over the country.
 const FAMILIES: usize = 360;
-/// The number of further families in Suzhou and Zhengzhou, so that the two owe each other money with any number of provinces.
+/// The number of further families in Suzhou and Zhengzhou, so that the two owe each other money with any
+/// number of provinces.
 const STORY_AREA_FAMILIES: usize = 40;
 /// The first balance of each donor's account, the first quota of each relation, and the largest bill, in fen.
 const CREDIT_FEN: u64 = 1_000 * 100;

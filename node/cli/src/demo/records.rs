@@ -1,4 +1,5 @@
-//! What the story's page shows of Jiangsu's book, of the ledger and of the desk. `page/records.js` describes the fields.
+//! What the story's page shows of Jiangsu's book, of the ledger and of the desk. `page/records.js` describes
+//! the fields.
 
 use super::book::Entry;
 use super::clearing;

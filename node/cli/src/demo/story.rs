@@ -147,7 +147,8 @@ impl Story<'_> {
         settled.unwrap_or_else(|| Err(CliError::new(Exit::Refused, tr!("a step of the story was refused"))))
     }
 
-    /// Checks that a step had the right answer, and that the money is where it belongs once the bridge has booked it.
+    /// Checks that a step had the right answer, and that the money is where it belongs once the bridge has
+    /// booked it.
     async fn check(&mut self, what: &str, is_answer_right: bool, expected: Money) -> Result<(), CliError> {
         let observed = self.await_money(expected).await?;
         self.narrator.check(what, is_answer_right && observed == expected, format!("{observed:?}"));

@@ -1,4 +1,5 @@
-//! The pseudonymisation keys of the check, and the ids and fingerprints that a platform may compute from them.
+//! The pseudonymisation keys of the check, and the ids and fingerprints that a platform may compute from
+//! them.
 
 use super::cases::{Case, IDENTITY_CARD};
 use crate::cli_error::{CliError, from_fault};

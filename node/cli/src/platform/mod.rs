@@ -61,7 +61,8 @@ pub struct CheckArgs {
     /// The addresses of your own node and of two others, separated by commas. Missing ones get the next ports
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:7701", value_delimiter = ',')]
     listen: Vec<SocketAddr>,
-    /// The folder for the certificate, the key, the cases and the report. Later checks use the same certificate
+    /// The folder for the certificate, the key, the cases and the report. Later checks use the same
+    /// certificate
     #[arg(long, value_name = "DIR", default_value = "platform-check")]
     dir: PathBuf,
 }

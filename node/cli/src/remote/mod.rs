@@ -1,4 +1,5 @@
-//! Calls to running nodes, and the rendering of their responses, for the commands, the demo and the benchmark.
+//! Calls to running nodes, and the rendering of their responses, for the commands, the demo and the
+//! benchmark.
 //!
 //! [`crate::connect`] finds a node that answers. Each file here has one kind of response.
 

@@ -1,4 +1,5 @@
-//! The arguments for the province, the area or the caller for which a command works, and the current index of the ledger.
+//! The arguments for the province, the area or the caller for which a command works, and the current index of
+//! the ledger.
 
 use crate::cli_error::CliError;
 use crate::connect::Nodes;
@@ -77,8 +78,8 @@ impl ScopeArgs {
     }
 }
 
-/// A log index that covers everything that was acknowledged before this call. It comes from a linearizable read, so a
-/// node that is cut off cannot answer.
+/// A log index that covers everything that was acknowledged before this call. It comes from a linearizable
+/// read, so a node that is cut off cannot answer.
 pub async fn current_index(client: &Client) -> Result<u64, CliError> {
     Ok(client.reading(client::Consistency::Linearizable).policy().await?.index)
 }

@@ -27,7 +27,8 @@ pub fn exit(status: &v1::StatusResponse) -> Exit {
     }
 }
 
-/// True if there is a reason why the cluster cannot count on a node. The reason may be one that only a later version knows.
+/// True if there is a reason why the cluster cannot count on a node. The reason may be one that only a later
+/// version knows.
 fn is_unfit(node: &v1::NodeStatus) -> bool {
     node.fitness > i32::from(v1::Fitness::Fit)
 }

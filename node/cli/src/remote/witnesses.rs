@@ -17,7 +17,8 @@ pub async fn policy(nodes: &Nodes) -> Result<String, CliError> {
     let mut keys: Vec<WitnessKey> = Vec::new();
     for member in first.status().await?.nodes.into_iter().filter_map(|node| node.member) {
         let address = first.with_same_scheme(&member.api_address);
-        // This first connection gives a precise error. The second one also checks the node's id in its certificate.
+        // This first connection gives a precise error. The second one also checks the node's id in its
+        // certificate.
         let connection = connect_to_node(&address, first.keyring.as_ref(), &Purpose::Read).await?;
         let channel = match &first.keyring {
             None => connection.channel,

@@ -1,8 +1,8 @@
 //! `gongji scheme`: prints the published areas and rules of the scheme, and the terms of areas from a
 //! file, as transactions.
 //!
-//! The output is input for `gongji submit`. Only [`start`] and [`key`] send anything, so an operator can read and change the
-//! lines first. Effective dates must not be in the past, so the operator chooses them.
+//! The output is input for `gongji submit`. Only [`start`] and [`key`] send anything, so an operator can read
+//! and change the lines first. Effective dates must not be in the past, so the operator chooses them.
 
 pub mod key;
 pub mod start;
@@ -40,7 +40,8 @@ const NOW_MS: u64 = 10_000;
 /// The commands of `gongji scheme`.
 #[derive(Debug, clap::Subcommand)]
 pub enum SchemeCommand {
-    /// Starts the scheme in a new ledger, or for further provinces: the key's fingerprint, open areas, and externally held accounts
+    /// Starts the scheme in a new ledger, or for further provinces: the key's fingerprint, open areas, and
+    /// externally held accounts
     Start(start::StartArgs),
     /// Records the fingerprint of the pseudonymisation key, so that programs refuse any other key
     Key(key::KeyArgs),
@@ -57,7 +58,8 @@ pub enum SchemeCommand {
         stage: Stage,
         #[command(flatten)]
         only: Provinces,
-        /// The date from which the areas are open (+08:00). Today, or soon, means in one minute, and now in ten seconds
+        /// The date from which the areas are open (+08:00). Today, or soon, means in one minute, and now in
+        /// ten seconds
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
         from: String,
     },
@@ -66,7 +68,8 @@ pub enum SchemeCommand {
         /// The stage of the rollout
         #[arg(value_enum)]
         stage: PolicyStage,
-        /// The date from which the rules are in force (+08:00). Today, or soon, means in one minute, and now in ten seconds
+        /// The date from which the rules are in force (+08:00). Today, or soon, means in one minute, and now
+        /// in ten seconds
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
         from: String,
     },
@@ -78,7 +81,8 @@ pub enum SchemeCommand {
         /// The province, by its two digits
         #[arg(long, value_name = "NN", value_parser = crate::remote::scope::province)]
         province: String,
-        /// The date from which this is in force (+08:00). Today, or soon, means in one minute, and now in ten seconds
+        /// The date from which this is in force (+08:00). Today, or soon, means in one minute, and now in ten
+        /// seconds
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = date_or_soon)]
         from: String,
         /// The seconds after which an application for quota lapses [default: unchanged, at first 600]
@@ -225,7 +229,8 @@ fn start_of(date: &str) -> String {
     start_at(date, clock::now())
 }
 
-/// The beginning of a day in the scheme's time zone. The ledger refuses a moment in the past, so today begins soon.
+/// The beginning of a day in the scheme's time zone. The ledger refuses a moment in the past, so today begins
+/// soon.
 fn start_at(date: &str, now: Stamp) -> String {
     if date == node::wire::format_day(now.day()) { soon(now) } else { format!("{date}T00:00:00+08:00") }
 }

@@ -12,7 +12,8 @@ use std::path::Path;
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
-/// Creates money in the files of a stopped node, and keeps every digest valid, so that only an audit finds it.
+/// Creates money in the files of a stopped node, and keeps every digest valid, so that only an audit finds
+/// it.
 fn forge(data: &Path) {
     let state = State::open(data, StateSettings::default()).expect("opened");
     state.modify_unlogged(|ledger| {

@@ -17,7 +17,8 @@ async fn run(node: &Node, command: &str) -> CommandOutput {
     gongji(command.split(' ').chain(["--addr", &address(node)])).await
 }
 
-/// Runs a command until it succeeds, because the autopilot may move the lead or change the members at the same moment.
+/// Runs a command until it succeeds, because the autopilot may move the lead or change the members at the
+/// same moment.
 async fn insist(node: &Node, command: &str) {
     wait_until(command, async || run(node, command).await.code == 0).await;
 }

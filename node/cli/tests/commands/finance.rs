@@ -1,5 +1,5 @@
-//! The finance staff of two provinces, a city and a hospital, each with its own certificate. They know nothing but
-//! what their sheets say.
+//! The finance staff of two provinces, a city and a hospital, each with its own certificate. They know
+//! nothing but what their sheets say.
 
 use crate::family::{FATHER, HOSPITAL, SUZHOU, ZHENGZHOU, bind, month, populate, today, yuan};
 use crate::program::{Secured, gongji};
@@ -185,7 +185,8 @@ async fn a_month_is_paid_from_the_sheets_alone() {
     assert_eq!(dispute_text, "重复计算，案号 苏医保异〔2026〕3号（江苏提出）");
     secured.run("41", &["query", "clearing", &first, "--province", "河南"]).await.done("苏医保异〔2026〕3号");
 
-    // Suzhou pays two equal parts, each from a new workbook with the same name. The fund gets its money first.
+    // Suzhou pays two equal parts, each from a new workbook with the same name. The fund gets its money
+    // first.
     for (reference, to_payee, to_fund) in [("GH-1", 0, 300), ("GH-2", 200, 100)] {
         let sheet = build(&secured, "32", &first).await;
         assert_eq!(sheet.built["kept"].as_array().map(Vec::len), Some(1));

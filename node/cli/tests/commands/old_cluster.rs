@@ -1,4 +1,5 @@
-//! A cluster runs beside a restored copy of it: an old one that has come back, or the real one beside a rehearsal.
+//! A cluster runs beside a restored copy of it: an old one that has come back, or the real one beside a
+//! rehearsal.
 
 use crate::family::{FATHER, HOSPITAL, bind, populate, yuan};
 use crate::program::{gongji, start_single_node, text, wait_until, with_addresses};

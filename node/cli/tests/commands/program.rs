@@ -108,8 +108,8 @@ pub async fn start_single_node() -> (tempfile::TempDir, SingleNode) {
     (dir, cluster)
 }
 
-/// The settings of a node whose addresses are known before it starts. Outgoing connections use 127.0.0.1, so its ports
-/// stay free.
+/// The settings of a node whose addresses are known before it starts. Outgoing connections use 127.0.0.1, so
+/// its ports stay free.
 pub fn with_addresses(node: u64, data_dir: &Path) -> Settings {
     let free = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.2:0").expect("a port"));
     let [listen_peer, listen_api] = free.map(|port| port.local_addr().expect("an address").to_string());

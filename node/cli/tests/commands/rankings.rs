@@ -1,4 +1,5 @@
-//! The rankings of `gongji risks` lead to planted schemes. The data are synthetic, and say nothing about real accuracy.
+//! The rankings of `gongji risks` lead to planted schemes. The data are synthetic, and say nothing about real
+//! accuracy.
 
 use crate::family::{SUZHOU, ZHENGZHOU, month, populate, today, yuan};
 use crate::program::Secured;

@@ -1,4 +1,5 @@
-//! `gongji reenter`, with a case for each fault that it has had. Each case has a patient with a quota of 300.00.
+//! `gongji reenter`, with a case for each fault that it has had. Each case has a patient with a quota of
+//! 300.00.
 
 use crate::family::{DAUGHTER, HOSPITAL, ZHENGZHOU, populate, today, yuan};
 use crate::gateway::process::{GatewayProcess, KEY, configure, platform, post, record_key};
@@ -571,7 +572,8 @@ async fn nothing_is_entered_with_a_key_that_the_ledger_does_not_have() {
     one.node.shutdown().await;
 }
 
-/// The reversal of a request id is not enough: the ledger forgets that after a day, and it has another id without `psn_no`.
+/// The reversal of a request id is not enough: the ledger forgets that after a day, and it has another id
+/// without `psn_no`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_older_file_does_not_pay_what_a_till_has_reversed() {
     let (dir, old) = start_single_node().await;

@@ -1,4 +1,5 @@
-//! The other nodes join a restored cluster with the ids that they have, and `cluster init` adds them as they come.
+//! The other nodes join a restored cluster with the ids that they have, and `cluster init` adds them as they
+//! come.
 
 use crate::family::{populate, yuan};
 use crate::program::{CommandOutput, gongji, shutdown, text, wait_until, with_addresses};

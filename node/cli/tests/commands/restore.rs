@@ -395,7 +395,8 @@ async fn those_who_follow_are_told_of_a_restore_by_every_node_and_after_another_
     export(&new, seen + 1, &journal).await.failed(8, &expected);
     new.gongji(["feed", "--out", text(&events)]).await.failed(8, &expected);
     new.gongji(["feed", "--from", &(seen + 1).to_string()]).await.failed(8, &expected);
-    // A file that was lost can be sent again. With a second seed of its ids, the command reads the journal first.
+    // A file that was lost can be sent again. With a second seed of its ids, the command reads the journal
+    // first.
     let ids = dir.join("day.jsonl.ids");
     let record = std::fs::read_to_string(&ids).expect("a record");
     let seed = record.lines().next().expect("a seed");

@@ -88,7 +88,8 @@ async fn agencies_and_the_app_send_as_what_their_certificates_name() {
     secured.cluster.node.shutdown().await;
 }
 
-/// Relays connections to a node without TLS. While `is_losing` is set, answers to the daughter's payments are lost.
+/// Relays connections to a node without TLS. While `is_losing` is set, answers to the daughter's payments are
+/// lost.
 async fn relay(node: String, is_losing: Arc<AtomicBool>) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = format!("http://{}", listener.local_addr().expect("an address"));

@@ -1,4 +1,5 @@
-//! `gongji submit` of a file without request ids, interrupted in every way and sent again: nothing is booked twice.
+//! `gongji submit` of a file without request ids, interrupted in every way and sent again: nothing is booked
+//! twice.
 
 use crate::program::{CommandOutput, gongji, start_single_node, text};
 use crate::single_node::{NODE, SingleNode, address, keep_in_ledger, settings};

@@ -23,7 +23,8 @@ pub fn is_on_disk(state: &State) -> bool {
         && payments.is_fully_resident())
 }
 
-/// Prefetches what ticks release, the institutions and beneficiaries of payments, then their relations, and then the donors.
+/// Prefetches what ticks release, the institutions and beneficiaries of payments, then their relations, and
+/// then the donors.
 pub fn prefetch_from_disk(state: &mut State, now: Stamp, transactions: &[Transaction]) {
     if !is_on_disk(state) {
         return;

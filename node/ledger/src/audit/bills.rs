@@ -39,7 +39,8 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// Checks invariant 9 for the debts of withdrawn recoveries. Their changes, which the statements show, add up to them.
+    /// Checks invariant 9 for the debts of withdrawn recoveries. Their changes, which the statements show,
+    /// add up to them.
     pub(super) fn check_debts(&mut self) {
         let state = self.state;
         let mut owed = Sum::ZERO;

@@ -33,8 +33,7 @@ fn credit_back(lines: &mut ObligationSums, month: Month, payer: Area, payee: Are
     }
 }
 
-/// The moment at which a transfer ended after its balance was sent, and the area that has the
-/// balance.
+/// The moment at which a transfer ended after its balance was sent, and the area that has the balance.
 fn transfer_end(record: &CaseRecord) -> Option<(Stamp, Area)> {
     match record {
         CaseRecord { state: CaseState::Completed, ended: Some(at), to, .. } => Some((*at, *to)),

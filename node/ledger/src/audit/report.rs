@@ -26,8 +26,7 @@ macro_rules! invariants {
     };
 }
 
-// Numbers are never reused. A node checks invariant 18 itself: its disk has the same state as its
-// memory.
+// Numbers are never reused. A node checks invariant 18 itself: its disk has the same state as its memory.
 invariants! {
     1 Conservation "persons whose credits less debits are the sum of money available, reserved, held, in transfer, spent and paid out",
     2 NoneNegative "amounts within their range",

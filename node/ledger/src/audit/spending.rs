@@ -228,8 +228,7 @@ impl Auditor<'_, '_> {
         }
     }
 
-    /// The position in the id of the record that an event has created, and true if the record
-    /// exists.
+    /// The position in the id of the record that an event has created, and true if the record exists.
     fn created_record(&self, event: &Event) -> Option<(Position, bool)> {
         let state = self.state;
         Some(match event {

@@ -142,7 +142,8 @@ impl Reader<'_> {
         let loser = loser.expect("one of the person's records has lost the id");
         let records = [position.next(), position].into_iter().flat_map(|at| state.records_before(loser, at));
         let books = records.flat_map(|record| state.account_areas_until(record, position));
-        // The event names the current id. Before, that may have led to a record which this transaction has joined.
+        // The event names the current id. Before, that may have led to a record which this transaction has
+        // joined.
         let named = state.person_before(state.id_before(loser, position.next()), position);
         let insurers =
             named.into_iter().chain([loser]).map(|record| state.areas_before(record, position).insurance);

@@ -1,4 +1,5 @@
-//! What a restored ledger may still lack (rules `restore-catch-up`, `restore-programs`, `restore-sums` and `restore-lost-bill`).
+//! What a restored ledger may still lack (rules `restore-catch-up`, `restore-programs`, `restore-sums` and
+//! `restore-lost-bill`).
 //!
 //! A restore leaves no trace in the state, so the node says when its cluster has begun.
 
@@ -86,7 +87,8 @@ impl Checklist {
 /// The last restore of a ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LastRestore {
-    /// The time of the restore, by the clock of the machine that has done it. It tells two restores of one backup apart.
+    /// The time of the restore, by the clock of the machine that has done it. It tells two restores of one
+    /// backup apart.
     pub at: Stamp,
     /// The time of the last payment that was kept, or the beginning of 1970. Only later ones can be lost.
     pub lost_after: Stamp,
@@ -110,8 +112,8 @@ impl LastRestore {
         }
     }
 
-    /// What this restore and recent ones before it have lost, the oldest first. Below rule level 10, clerks have repeated the work
-    /// themselves, so those losses are left out.
+    /// What this restore and recent ones before it have lost, the oldest first. Below rule level 10, clerks
+    /// have repeated the work themselves, so those losses are left out.
     pub fn losses(&self, state: &State) -> Vec<Loss> {
         let activation = state.activation_of(level::CHECKLISTS).filter(|start| start.index < self.begins);
         let Some(activation) = activation else { return Vec::new() };
@@ -211,7 +213,8 @@ impl LastRestore {
         if sums.is_empty() || sums.iter().any(|sums| !sums.agree) {
             return true;
         }
-        // Without a kept payment, nothing tells when the loss has begun. And the restoring machine's clock may have been ahead.
+        // Without a kept payment, nothing tells when the loss has begun. And the restoring machine's clock
+        // may have been ahead.
         let lost_after = self.unrecovered_since(state, &[], Some(institution));
         let last = self.at.max(lost_after).min(self.resumed_at(state).unwrap_or(self.at)).day();
         let first = if lost_after == Stamp(0) {
@@ -238,8 +241,8 @@ impl LastRestore {
         report.is_some_and(|report| report.position.index >= self.begins)
     }
 
-    /// [`LastRestore::lost_after`], or that of an earlier restore with which one of these provinces or the institution has not
-    /// caught up.
+    /// [`LastRestore::lost_after`], or that of an earlier restore with which one of these provinces or the
+    /// institution has not caught up.
     pub fn unrecovered_since(
         &self,
         state: &State,

@@ -53,8 +53,7 @@ pub struct ProvincePosition {
 }
 
 impl ProvincePosition {
-    /// The balance. It is negative if the province owes more. The balances of a month add up to
-    /// zero.
+    /// The balance. It is negative if the province owes more. The balances of a month add up to zero.
     pub fn net(&self) -> i128 {
         self.owed.get() as i128 - self.owes.get() as i128
     }
@@ -215,8 +214,7 @@ pub fn fund_usage(state: &State, month: Month, province: Province) -> FundUsage 
     FundUsage { used, fund, percent, level }
 }
 
-/// The recommended size of a province's prepayment fund, from the average of the last closed
-/// months.
+/// The recommended size of a province's prepayment fund, from the average of the last closed months.
 pub fn recommended_fund(state: &State, province: Province) -> Recommended {
     let mut recommended = Recommended { months: 0, cleared: Sum::ZERO, size: Sum::ZERO };
     let Some(ledger) = &state.ledger else { return recommended };

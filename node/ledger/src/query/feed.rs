@@ -463,8 +463,8 @@ impl<'a> Resolver<'a> {
         Some(())
     }
 
-    /// Adds the provinces with a book of their own that have ever kept an account of a person whose id changes.
-    /// Their books still have what was spent, under the former id (rule `outside-book`).
+    /// Adds the provinces with a book of their own that have ever kept an account of a person whose id
+    /// changes. Their books still have what was spent, under the former id (rule `outside-book`).
     fn add_former_books(&mut self, person: Person) -> Option<()> {
         let state = self.state;
         let position = self.context.position;

@@ -1,10 +1,8 @@
-//! The movements of a month: every change of a debt between two areas. They explain the month's
-//! obligations row by row. Positive rows add up to the charged sum, and negative ones to the
-//! refunded sum.
+//! The movements of a month: every change of a debt between two areas. They explain the month's obligations
+//! row by row. Positive rows add up to the charged sum, and negative ones to the refunded sum.
 //!
-//! The ledger does not store movements. It derives them from payments, refunds and ended transfers,
-//! and finds those of a month by the table of days. A row never changes, and new rows only come at
-//! the end.
+//! The ledger does not store movements. It derives them from payments, refunds and ended transfers, and finds
+//! those of a month by the table of days. A row never changes, and new rows only come at the end.
 
 use crate::command::Invoice;
 use crate::decision::Skipped;
@@ -28,11 +26,11 @@ pub enum MovementKind {
     Refund,
     /// A refund was undone.
     Undoing,
-    /// The account has moved to another area since the payment, so refunded money belongs to
-    /// that one. The area that had paid owes it (rule `refund-after-move`). If such a refund is undone, it owes
-    /// less again.
+    /// The account has moved to another area since the payment, so refunded money belongs to that one. The
+    /// area that had paid owes it (rule `refund-after-move`). If such a refund is undone, it owes less again.
     Portability,
-    /// The area's debt to an institution for withdrawn recoveries has changed. The row is local, and no account pays it.
+    /// The area's debt to an institution for withdrawn recoveries has changed. The row is local, and no
+    /// account pays it.
     Debt,
 }
 
@@ -41,8 +39,7 @@ pub enum MovementKind {
 pub struct Movement {
     /// The transaction.
     pub position: Position,
-    /// The row's index among the movements of its transaction, from 0. It is the same for every
-    /// province.
+    /// The row's index among the movements of its transaction, from 0. It is the same for every province.
     pub line: u16,
     /// Ledger time of the transaction.
     pub at: Stamp,
@@ -60,8 +57,7 @@ pub struct Movement {
     pub usage: Use,
     /// The amount in fen, negative if the debt became smaller. All values of [`Fen`] fit.
     pub fen: i64,
-    /// The relation whose quota paid. There is none for an own account, and none at the end of
-    /// a transfer.
+    /// The relation whose quota paid. There is none for an own account, and none at the end of a transfer.
     pub relation: Option<RelationId>,
     /// The institution that was paid. There is none for a premium, and none at the end of a transfer.
     pub institution: Option<Institution>,
@@ -249,8 +245,7 @@ pub(super) fn of_debt(state: &State, position: Position, change: &DebtChange) ->
     collector.rows
 }
 
-/// The first position of a month, and the first one after it. None if nothing was decided in the
-/// month.
+/// The first position of a month, and the first one after it. None if nothing was decided in the month.
 pub fn position_range(state: &State, month: Month) -> Option<(Position, Position)> {
     let first = |from: Day| {
         let found = state.days.range(from..).next();

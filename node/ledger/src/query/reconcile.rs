@@ -181,7 +181,8 @@ pub fn reconcile(
     }
 }
 
-/// The rows of a day after the cursor `after`. It examines the next `limit` payments and refunds that concern the party.
+/// The rows of a day after the cursor `after`. It examines the next `limit` payments and refunds that concern
+/// the party.
 pub fn page(
     state: &State,
     reconciler: Reconciler,

@@ -172,7 +172,8 @@ fn skipped(state: &State, skipped: &[Skipped]) -> impl Iterator<Item = (Relation
         .filter_map(|entry| Some((state.relations.find(entry.relation)?, Obstacle::Rule(entry.reason))))
 }
 
-/// The relations that a beneficiary had at a position, the newest first, with the obstacles that no rule names.
+/// The relations that a beneficiary had at a position, the newest first, with the obstacles that no rule
+/// names.
 fn other_relations(state: &State, beneficiary: PersonNo, position: Position) -> Vec<(RelationNo, Obstacle)> {
     let person = state.owner(beneficiary);
     let mut others = ended_as_beneficiary(state, person, None, MAX_RELATIONS_EXAMINED);

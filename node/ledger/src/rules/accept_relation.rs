@@ -10,8 +10,8 @@ use crate::id::RelationId;
 use crate::state::{RelationState, State};
 use serde::{Deserialize, Serialize};
 
-/// The other party accepts a proposal. All conditions are checked again (rule `relation-proposal`). The new donor
-/// comes last in the order of deduction.
+/// The other party accepts a proposal. All conditions are checked again (rule `relation-proposal`). The new
+/// donor comes last in the order of deduction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AcceptRelation {
     /// The proposal.
@@ -27,8 +27,7 @@ impl TransactionType for AcceptRelation {
         is_agency(caller)
     }
 
-    /// Proposers cannot accept their own proposals. Once a proposal is answered, both parties
-    /// may learn that.
+    /// Proposers cannot accept their own proposals. Once a proposal is answered, both parties may learn that.
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         acts_for_party(state, self.relation, caller, |record, person| {
             let is_proposer = match record.state {

@@ -14,11 +14,10 @@ use crate::state::{CaseRecord, CaseState, PersonNo, PersonRecord, State};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// The insured person or the agency applies for a transfer. All relations end, and the account is
-/// closed.
+/// The insured person or the agency applies for a transfer. All relations end, and the account is closed.
 ///
-/// From `level::LEFT_ACCOUNTS` on, an account that was left behind can be transferred to the area that insures its
-/// owner. The agency that keeps it may apply, too (rule `transfer-left-account`).
+/// From `level::LEFT_ACCOUNTS` on, an account that was left behind can be transferred to the area that
+/// insures its owner. The agency that keeps it may apply, too (rule `transfer-left-account`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApplyTransfer {
     /// The person.

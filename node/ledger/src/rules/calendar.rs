@@ -7,8 +7,8 @@ use crate::limits::WORKING_DAY_SEARCH_DAYS;
 use crate::stamp::Day;
 use crate::state::State;
 
-/// The working day that is `count` working days after this one (rule `time-working-days`). The search ends after
-/// [`WORKING_DAY_SEARCH_DAYS`] days, even if a calendar has too few working days.
+/// The working day that is `count` working days after this one (rule `time-working-days`). The search ends
+/// after [`WORKING_DAY_SEARCH_DAYS`] days, even if a calendar has too few working days.
 pub(super) fn working_day_after(state: &State, day: Day, count: u8) -> Day {
     let mut current = day;
     let mut remaining = count;

@@ -1,9 +1,8 @@
 //! Closes a month (清分): the debts between areas become lines to be paid.
 //!
-//! A large month takes several steps, which ticks carry out. The first steps go over the
-//! obligations. All debts of a payer to a payee are added to one line. If the sum is negative, it
-//! is added to the line in the opposite direction. So a line never becomes negative, and is correct
-//! wherever a step ends.
+//! A large month takes several steps, which ticks carry out. The first steps go over the obligations. All
+//! debts of a payer to a payee are added to one line. If the sum is negative, it is added to the line in the
+//! opposite direction. So a line never becomes negative, and is correct wherever a step ends.
 //!
 //! The other steps go over the lines, which are final by then. They calculate the totals and
 //! advance money from the funds. Nothing else changes the month meanwhile, because it is over. Its

@@ -14,10 +14,10 @@ use crate::state::{Account, Areas, HoldNo, PersonNo, PersonRecord, State};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// Enrols a person. Insurance 310 comes with a personal account. A person has one insurance at a
-/// time (rule `person-one-insurance`). For a known person, this changes the kind or the area, or begins again after a
-/// termination. From `level::AGENCY_COUNTERS` on, the national agency may enrol, too (rules `person-enrolment` and
-/// `outside-leaving`). [`insurer`] says who may replace which insurance.
+/// Enrols a person. Insurance 310 comes with a personal account. A person has one insurance at a time (rule
+/// `person-one-insurance`). For a known person, this changes the kind or the area, or begins again after a
+/// termination. From `level::AGENCY_COUNTERS` on, the national agency may enrol, too (rules
+/// `person-enrolment` and `outside-leaving`). [`insurer`] says who may replace which insurance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrolPerson {
     /// The person.
@@ -58,8 +58,8 @@ impl TransactionType for EnrolPerson {
     }
 }
 
-/// True if the account may stay in its area with its money, because no insurance there is in force. A transfer
-/// can bring it later (rule `transfer-left-account`).
+/// True if the account may stay in its area with its money, because no insurance there is in force. A
+/// transfer can bring it later (rule `transfer-left-account`).
 fn may_keep_account_elsewhere(state: &State, current: &PersonRecord, areas: Areas) -> bool {
     let is_left_behind = current.status == InsuranceStatus::Terminated || areas.account != areas.insurance;
     state.rule_level() >= level::INSURER_TABLE || is_left_behind && state.rule_level() >= level::LEFT_ACCOUNTS
@@ -144,8 +144,8 @@ impl EnrolPerson {
         Ok(Replacement { effects, expired_holds })
     }
 
-    /// Replaces the insurance. Relations end with the old one, before the new one begins. The wallet and a suspension
-    /// stay.
+    /// Replaces the insurance. Relations end with the old one, before the new one begins. The wallet and a
+    /// suspension stay.
     pub(super) fn replace(&self, state: &mut State, number: PersonNo, replacement: Replacement) -> Events {
         let &EnrolPerson { person, insurance, area, retired } = self;
         let Replacement { effects, expired_holds } = replacement;

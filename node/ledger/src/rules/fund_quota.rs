@@ -14,7 +14,8 @@ use serde::{Deserialize, Serialize};
 
 /// The agency that keeps the donor's account has frozen an amount in its own book, at its counter or in its
 /// own app. The ledger credits and freezes it in one entry. The conditions are those of
-/// [`SetQuota`](super::SetQuota), except balance and floor, which are the province's to check (rule `outside-funding`).
+/// [`SetQuota`](super::SetQuota), except balance and floor, which are the province's to check (rule
+/// `outside-funding`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FundQuota {
     /// The relation.

@@ -122,8 +122,8 @@ pub(super) fn record_gap_start(state: &mut State, person: PersonNo, status: Insu
     state.persons[person].change_life(|life| life.gap_since = since);
 }
 
-/// True if the same kind of insurance in this area would be a move: the person is stopped in another area of the province. An
-/// employee's account must be in the book of that area (rule `move-new-job`).
+/// True if the same kind of insurance in this area would be a move: the person is stopped in another area of
+/// the province. An employee's account must be in the book of that area (rule `move-new-job`).
 pub(super) fn continues_as_move(state: &State, person: PersonNo, area: Area) -> bool {
     let record = &state.persons[person];
     let offices = state.offices(person);

@@ -35,7 +35,8 @@ fn claiming_or_blocking_payment(
     claims(state, institution, invoice).next().or_else(|| blocking_payment(state, institution, invoice))
 }
 
-/// The cancelled or recovered payment of a bill. A late retry must not pay that bill again (rule `reversal-cancellation`).
+/// The cancelled or recovered payment of a bill. A late retry must not pay that bill again (rule
+/// `reversal-cancellation`).
 fn blocking_payment(state: &State, institution: Institution, invoice: Option<&Invoice>) -> Option<Position> {
     let payment = last_payments(state, institution, invoice)
         .find(|payment| state.payments[*payment].is_cancelled() || is_recovered(state, *payment))?;
@@ -74,7 +75,8 @@ pub(super) fn is_recovery_deducted(state: &State, payment: PaymentNo) -> bool {
     state.rule_level() >= level::RECOVERIES_ARE_DEDUCTED && last_recovery(state, payment).is_some()
 }
 
-/// Below `level::RECOVERIES_ARE_DEDUCTED`, refuses any change of a recovered payment (rule `earlier-unbounded`).
+/// Below `level::RECOVERIES_ARE_DEDUCTED`, refuses any change of a recovered payment (rule
+/// `earlier-unbounded`).
 pub(super) fn ensure_not_recovered(state: &State, payment: PaymentNo) -> RuleResult<()> {
     let is_barred = (level::RECOVERIES_STAND..level::RECOVERIES_ARE_DEDUCTED).contains(&state.rule_level());
     ensure(!is_barred || last_recovery(state, payment).is_none(), Refusal::BillRecovered)
@@ -128,7 +130,8 @@ fn is_recovered(state: &State, payment: PaymentNo) -> bool {
 }
 
 /// The claims on a bill: open holds, and payments that are not refunded in full. Each code has one at most.
-/// There are several only if codes had the same bill before one succeeded the other (rule `institution-successor`).
+/// There are several only if codes had the same bill before one succeeded the other (rule
+/// `institution-successor`).
 pub(crate) fn claims(
     state: &State,
     institution: Institution,
@@ -167,8 +170,8 @@ pub(super) fn record_payment(
     claim(state, institution, invoice, Spent::Paid(payment));
 }
 
-/// Indexes a payment under a name of its cancellation, unless that is the number of a bill that is taken. Below
-/// `level::BILLS_STAY_TAKEN`, a cancelled bill loses its number.
+/// Indexes a payment under a name of its cancellation, unless that is the number of a bill that is taken.
+/// Below `level::BILLS_STAY_TAKEN`, a cancelled bill loses its number.
 pub(super) fn record_cancellation(
     state: &mut State,
     institution: Institution,

@@ -10,8 +10,8 @@ use crate::state::{MergerRecord, State};
 use serde::{Deserialize, Serialize};
 
 /// From the first day of a month on, the persons and institutions of an area count as the pool's, and so do
-/// later refunds. The pool's openings, terms and tariffs apply to them (rule `area-merger`). Until then, the merger
-/// can be changed.
+/// later refunds. The pool's openings, terms and tariffs apply to them (rule `area-merger`). Until then, the
+/// merger can be changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MergeArea {
     /// The area that ends.

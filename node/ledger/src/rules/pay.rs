@@ -282,8 +282,8 @@ fn plan_legs(state: &State, bill: &Charge, plan: &mut Plan, remaining: &mut Fen)
     shortfalls
 }
 
-/// The reason for which a quota has nothing to spend. There is none if the donor has given nothing, or has taken it all
-/// back.
+/// The reason for which a quota has nothing to spend. There is none if the donor has given nothing, or has
+/// taken it all back.
 pub(crate) fn why_quota_empty(state: &State, relation: &RelationRecord) -> Option<Refusal> {
     if relation.is_expired(state.now) {
         Some(Refusal::QuotaExpired)
@@ -327,7 +327,8 @@ pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option
         return donor.why_cannot_pay().or(state.is_uncovered(donor).then_some(Refusal::QuotaUncovered));
     }
 
-    // Under the first rules, direct aid pauses while the donor could not set a quota (rule `earlier-direct-aid`).
+    // Under the first rules, direct aid pauses while the donor could not set a quota (rule
+    // `earlier-direct-aid`).
     if state.rule_level() < level::DIRECT_AID_WHILE_STOPPED
         && let Some(refusal) = donor.why_cannot_give(&state.policy)
     {
@@ -358,8 +359,8 @@ fn terms_allow(state: &State, bill: &Charge, home: Area, donor: Area) -> bool {
     }
 }
 
-/// True if the prepayment fund of the donor's province covers this part. The running month and
-/// the parts already planned count against it. A province without a fund has no limit (rule `fund-hard-stop`).
+/// True if the prepayment fund of the donor's province covers this part. The running month and the parts
+/// already planned count against it. A province without a fund has no limit (rule `fund-hard-stop`).
 fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen) -> bool {
     let province = area.province();
     if !state.policy.hard_stop || province == payee.province() {

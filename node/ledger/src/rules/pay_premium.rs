@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 /// The beneficiary pays a yearly premium, in the same way as a personal share. 390 is for
 /// residents, and 410 is for areas that offer it. The payee is the beneficiary's area.
 ///
-/// From `level::PREMIUMS_FOR_RELATIVES` on, the insuring agency may pay for the beneficiary. So may a donor, but
-/// only from the own quota (rule `premium-payers`).
+/// From `level::PREMIUMS_FOR_RELATIVES` on, the insuring agency may pay for the beneficiary. So may a donor,
+/// but only from the own quota (rule `premium-payers`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PayPremium {
     /// The insured person.

@@ -8,8 +8,7 @@ use crate::money::Fen;
 use crate::state::{PersonRecord, State};
 use serde::{Deserialize, Serialize};
 
-/// Pays out from the available balance. An estate is paid out in full, and again if more money
-/// arrives.
+/// Pays out from the available balance. An estate is paid out in full, and again if more money arrives.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Payout {
     /// The account's owner.

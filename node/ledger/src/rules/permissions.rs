@@ -22,7 +22,8 @@ pub(super) fn insures(caller: &Caller, area: Area) -> bool {
     *caller == Caller::Agency(area) || *caller == Caller::Province(area.province())
 }
 
-/// True if the caller insures people in this area, or in the pool into which it was merged (rule `area-merger`).
+/// True if the caller insures people in this area, or in the pool into which it was merged (rule
+/// `area-merger`).
 pub(super) fn insures_area_or_pool(state: &State, caller: &Caller, area: Area) -> bool {
     state.agencies_of(area).into_iter().any(|area| insures(caller, area))
 }

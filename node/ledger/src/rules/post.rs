@@ -15,8 +15,7 @@ enum Posting {
     Refund,
 }
 
-/// Posts a payment: the payer's area owes the payee's area in this month. Nothing is posted within
-/// one area.
+/// Posts a payment: the payer's area owes the payee's area in this month. Nothing is posted within one area.
 pub(super) fn charge(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen) {
     post(state, payer, payee, usage, amount, Posting::Charge);
 }

@@ -263,7 +263,8 @@ fn scope(state: &State, donor: &PersonRecord, beneficiary: &PersonRecord) -> Rul
     Ok(state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?.scope_at(state.now))
 }
 
-/// Refuses another donor if the beneficiary has as many as the policy allows, apart from the relation that is `ending`.
+/// Refuses another donor if the beneficiary has as many as the policy allows, apart from the relation that is
+/// `ending`.
 pub(super) fn ensure_donor_capacity(
     state: &State,
     beneficiary: &PersonRecord,

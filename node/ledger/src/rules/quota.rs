@@ -63,8 +63,7 @@ pub(super) fn raise(
     raised
 }
 
-/// Ends an expired quota. The unused part returns to the donor, and the relation stays. Ticks call
-/// this.
+/// Ends an expired quota. The unused part returns to the donor, and the relation stays. Ticks call this.
 pub(super) fn expire(state: &mut State, relation: RelationNo, events: &mut Events) {
     let record = &mut state.relations[relation];
     record.swept = true;

@@ -11,8 +11,8 @@ use crate::state::{State, min_of};
 use core::iter::successors;
 use serde::{Deserialize, Serialize};
 
-/// Takes money out of the fund, as far as it is neither advanced nor needed for the province's debts. The agreed
-/// size stays (rule `correction-fund`).
+/// Takes money out of the fund, as far as it is neither advanced nor needed for the province's debts. The
+/// agreed size stays (rule `correction-fund`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecallPrepayment {
     /// The province.

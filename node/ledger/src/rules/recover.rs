@@ -12,8 +12,8 @@ use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
 /// The area that was paid, or its province, refunds a payment of an institution or a premium. The institution
-/// may be suspended or closed, and the policy's time limit for refunds does not apply (rules `correction-recovery` and
-/// `premium-refund`).
+/// may be suspended or closed, and the policy's time limit for refunds does not apply (rules
+/// `correction-recovery` and `premium-refund`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recover {
     /// The payment.

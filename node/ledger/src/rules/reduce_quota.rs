@@ -8,8 +8,7 @@ use crate::money::Fen;
 use crate::state::State;
 use serde::{Deserialize, Serialize};
 
-/// The donor takes back unused quota. This also works for an expired quota, until a tick releases
-/// it.
+/// The donor takes back unused quota. This also works for an expired quota, until a tick releases it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReduceQuota {
     /// The relation.

@@ -58,8 +58,8 @@ impl TransactionType for ReplaceInstitution {
     }
 }
 
-/// Separates a code and its own predecessors from the codes that have succeeded it. Returns false, and changes
-/// nothing, if it has no succession that can end.
+/// Separates a code and its own predecessors from the codes that have succeeded it. Returns false, and
+/// changes nothing, if it has no succession that can end.
 ///
 /// Each payment and hold claims its bill under its own code, so every code still knows its own bills.
 pub(super) fn end_succession(state: &mut State, institution: Institution) -> bool {

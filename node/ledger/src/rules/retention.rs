@@ -126,7 +126,8 @@ pub(super) fn move_retained_to_account(state: &mut State, relation: RelationNo, 
 
     let mut remaining = moved;
     state.change_retentions(donor, |retentions| {
-        // The money of unanswered cancellations is certainly there. That of the others may have been spent again.
+        // The money of unanswered cancellations is certainly there. That of the others may have been spent
+        // again.
         for unanswered in [true, false] {
             let in_turn =
                 |retention: &&mut Retention| retention.unanswered == unanswered && is_in_quota(retention);

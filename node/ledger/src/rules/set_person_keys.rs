@@ -9,8 +9,8 @@ use crate::state::State;
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
-/// Replaces the fingerprints of the keys. No rule reads them: programs that hold a key compare it with them (rule
-/// `person-key`).
+/// Replaces the fingerprints of the keys. No rule reads them: programs that hold a key compare it with them
+/// (rule `person-key`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetPersonKeys {
     /// One fingerprint, or two while the key is changed.

@@ -9,8 +9,7 @@ use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
 
-/// Sets the terms for a province's donors from a date on. Versions for later dates stay as they
-/// are.
+/// Sets the terms for a province's donors from a date on. Versions for later dates stay as they are.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetProvinceTerms {
     /// The province.

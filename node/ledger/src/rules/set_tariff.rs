@@ -10,8 +10,7 @@ use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
 
-/// Sets the price of a premium for a year, from a date on. Versions for later dates stay as they
-/// are.
+/// Sets the price of a premium for a year, from a date on. Versions for later dates stay as they are.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetTariff {
     /// The area.

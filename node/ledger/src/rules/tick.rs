@@ -1,5 +1,4 @@
-//! Periodic housekeeping. Expired records are released, and work that takes several steps
-//! continues.
+//! Periodic housekeeping. Expired records are released, and work that takes several steps continues.
 
 use super::hold::resolve;
 use super::{
@@ -19,8 +18,8 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 /// Forgets expired request ids, the oldest first. Then it releases expired proposals, quotas, offers,
-/// applications, holds and retentions, and reports overdue transfers. Finally it continues to release relations, to end
-/// direct aid after a changeover, and to close a month.
+/// applications, holds and retentions, and reports overdue transfers. Finally it continues to release
+/// relations, to end direct aid after a changeover, and to close a month.
 ///
 /// All of this is limited for each tick. The exact time of a tick does not matter, because rules
 /// treat a record as expired from its own time on.

@@ -189,8 +189,8 @@ enum Source {
     Transit(CaseNo),
 }
 
-/// The source of a donor's part. Once the relation has ended or the quota has expired, it is the account (rule
-/// `reversal-of-refund`).
+/// The source of a donor's part. Once the relation has ended or the quota has expired, it is the account
+/// (rule `reversal-of-refund`).
 fn source_of_leg(state: &State, refund: RefundNo, record: &PaymentRecord, part: &RefundPart) -> Source {
     let relation = record.legs[usize::from(part.place)].relation;
     let quota = &state.relations[relation];
@@ -359,8 +359,8 @@ fn release_remainder_to_account(state: &mut State, relation: RelationNo, amount:
     Event::QuotaReduced { relation: state.relations.key(relation), amount, unused, available }
 }
 
-/// Takes an amount from its source. It reverses the postings of the refund: the `paying_area` owes the payee's
-/// area again, and is owed by the area that keeps the account now.
+/// Takes an amount from its source. It reverses the postings of the refund: the `paying_area` owes the
+/// payee's area again, and is owed by the area that keeps the account now.
 fn take_back(
     state: &mut State,
     record: &PaymentRecord,

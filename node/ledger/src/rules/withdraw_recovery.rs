@@ -9,8 +9,9 @@ use crate::level;
 use crate::state::{Payee, State};
 use serde::{Deserialize, Serialize};
 
-/// The area that was paid, or its province, withdraws a recovery of any age. That reverses it if the money can still be taken.
-/// Otherwise the donors keep the money, and the area owes it to the institution. A premium is billed anew instead.
+/// The area that was paid, or its province, withdraws a recovery of any age. That reverses it if the money
+/// can still be taken. Otherwise the donors keep the money, and the area owes it to the institution. A
+/// premium is billed anew instead.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WithdrawRecovery {
     /// The refund that the recovery has made.

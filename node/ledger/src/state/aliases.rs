@@ -1,10 +1,10 @@
-//! The ids of a person, and records of persons that were joined (rules `correction-id`, `correction-wrong-id`,
-//! `correction-join` and `correction-wrong-join`).
+//! The ids of a person, and records of persons that were joined (rules `correction-id`,
+//! `correction-wrong-id`, `correction-join` and `correction-wrong-join`).
 //!
-//! An id is a name for a record. A record keeps its first id as its key, and later ids are aliases. An id that was
-//! freed has an alias, too, which lists its holders. If two records are joined, one of them survives, and the other
-//! one points to it. Old payments and relations still name the record that they had, so their money goes to its
-//! [owner](State::owner).
+//! An id is a name for a record. A record keeps its first id as its key, and later ids are aliases. An id
+//! that was freed has an alias, too, which lists its holders. If two records are joined, one of them
+//! survives, and the other one points to it. Old payments and relations still name the record that they had,
+//! so their money goes to its [owner](State::owner).
 //!
 //! Nothing is forgotten, because the feed must name the parties of an old event as they were then.
 
@@ -190,8 +190,8 @@ impl State {
         self.records_of(person).flat_map(|record| self.persons[record].lost_ids()).copied().collect()
     }
 
-    /// The identity under which a caller's request is remembered. A person may have sent it under another id (rule
-    /// `request-once`).
+    /// The identity under which a caller's request is remembered. A person may have sent it under another id
+    /// (rule `request-once`).
     pub fn request_identity(&self, request: RequestId, caller: Caller) -> Identity {
         let identity = (request, caller);
         let Caller::Person(id) = caller else { return identity };

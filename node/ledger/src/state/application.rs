@@ -27,7 +27,8 @@ pub struct ApplicationRecord {
 }
 
 impl ApplicationRecord {
-    /// True if it can still be answered. A late one cannot, even before a tick closes it (rule `time-expiry`).
+    /// True if it can still be answered. A late one cannot, even before a tick closes it (rule
+    /// `time-expiry`).
     pub fn is_open(&self, now: Stamp) -> bool {
         self.state == ApplicationState::Open && now < self.lapses
     }

@@ -41,8 +41,8 @@ pub struct CaseRecord {
     /// Refunds that arrived after the balance was sent, by the area and the use of their legs.
     /// These areas will owe the money to the area that gets the balance (rule `refund-during-transfer`).
     pub waiting: Vec<(Area, Use, Fen)>,
-    /// Set if only an account moves, to the area that insures its owner already. The insurance keeps this status
-    /// (rule `transfer-left-account`).
+    /// Set if only an account moves, to the area that insures its owner already. The insurance keeps this
+    /// status (rule `transfer-left-account`).
     #[serde(with = "codec::later")]
     pub kept_status: Option<InsuranceStatus>,
 }

@@ -210,8 +210,9 @@ pub(crate) struct FundShare {
 }
 
 impl State {
-    /// The money against which a province's debts of a month count, or none without a fund. It is the balance that
-    /// the closing of the month has found or would find. Below `level::FUND_GUARANTEE`, it is the agreed size.
+    /// The money against which a province's debts of a month count, or none without a fund. It is the balance
+    /// that the closing of the month has found or would find. Below `level::FUND_GUARANTEE`, it is the agreed
+    /// size.
     pub(crate) fn fund_capacity(&self, month: Month, province: Province) -> Option<Fen> {
         let fund = self.funds.get(province).filter(|fund| !fund.size.is_zero())?;
         Some(match self.periods.get(month).map(|period| &period.fund_balances) {

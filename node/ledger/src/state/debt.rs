@@ -1,4 +1,5 @@
-//! What areas owe institutions for recoveries that they have withdrawn, and could not reverse (rule `correction-withdrawal`).
+//! What areas owe institutions for recoveries that they have withdrawn, and could not reverse (rule
+//! `correction-withdrawal`).
 
 use super::{PaymentNo, State};
 use crate::id::FileNumber;

@@ -46,8 +46,7 @@ impl State {
         self.refresh_policy();
     }
 
-    /// Reloads the active policy, and advances the cutoff before which request ids count as
-    /// expired.
+    /// Reloads the active policy, and advances the cutoff before which request ids count as expired.
     pub(crate) fn refresh_policy(&mut self) {
         self.policy = policy_at(&self.policies, self.now);
         if let Some(ledger) = &mut self.ledger {

@@ -19,8 +19,8 @@ pub struct ExportRecord {
 }
 
 impl ExportTable {
-    /// The key of a file in [`State::export_files`], which all tables share. The same file may be loaded as two tables, so
-    /// the table's number goes into the first byte. The files of persons keep their digests.
+    /// The key of a file in [`State::export_files`], which all tables share. The same file may be loaded as
+    /// two tables, so the table's number goes into the first byte. The files of persons keep their digests.
     pub fn file_key(self, digest: FileDigest) -> FileDigest {
         FileDigest(digest.0 ^ (u128::from(self as u8) << (u128::BITS - u8::BITS)))
     }

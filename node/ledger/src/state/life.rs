@@ -13,11 +13,13 @@ use serde::{Deserialize, Serialize};
 /// The optional details of a person.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Life {
-    /// The changes of the id, each with the position of its transaction, the oldest first (rule `correction-id`).
+    /// The changes of the id, each with the position of its transaction, the oldest first (rule
+    /// `correction-id`).
     pub ids: Vec<(Position, Person)>,
     /// All records that were joined to this one, or to one of them.
     pub joined: Vec<PersonNo>,
-    /// Other days on which the person set quotas under a daily limit, with the number of times (rule `time-set-back`).
+    /// Other days on which the person set quotas under a daily limit, with the number of times (rule
+    /// `time-set-back`).
     pub raises: Vec<(Day, u16)>,
     /// The position of the join and the surviving record, if this record is joined to another one. No rule
     /// changes it while that lasts.

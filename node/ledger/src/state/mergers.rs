@@ -4,8 +4,8 @@
 //! its effective area: the pool into which it was merged. A merger begins with a month in which nothing was
 //! decided yet, so the effective area of a month with decisions never changes.
 //!
-//! The effective area pays and clears. The area in a record is the *office*, which goes on acting for its persons (rule
-//! `area-office`).
+//! The effective area pays and clears. The area in a record is the *office*, which goes on acting for its
+//! persons (rule `area-office`).
 
 use super::{Areas, PersonNo, State};
 use crate::id::Area;

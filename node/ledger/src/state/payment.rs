@@ -46,11 +46,9 @@ pub struct PaymentRecord {
     pub cash_refunded: Fen,
     /// True if the own account paid before the donors. Refunds go in the opposite order.
     pub own_first: bool,
-    /// True if a refund of this payment was ever undone. Then parts may have been refunded out
-    /// of order.
+    /// True if a refund of this payment was ever undone. Then parts may have been refunded out of order.
     pub reinstated: bool,
-    /// True if the request of this payment was ever reversed. Then its refunds cannot be undone
-    /// any more.
+    /// True if the request of this payment was ever reversed. Then its refunds cannot be undone any more.
     pub reversed: bool,
     /// The invoice, for the institution's own bookkeeping.
     pub invoice: Option<Box<Invoice>>,
@@ -155,8 +153,8 @@ impl PaymentRecord {
             .is_some_and(|cancellations| cancellations.all.iter().any(Cancellation::is_in_force))
     }
 
-    /// True if a cancellation is in force only because the platform has not answered. Its refund may have to be
-    /// undone at any moment.
+    /// True if a cancellation is in force only because the platform has not answered. Its refund may have to
+    /// be undone at any moment.
     pub fn awaits_platform(&self) -> bool {
         let mut all = self.cancellations.iter().flat_map(|cancellations| &cancellations.all);
         self.is_cancelled() && !self.reversed && !all.any(|cancellation| cancellation.confirmed)
@@ -335,7 +333,8 @@ impl RefundRecord {
     }
 }
 
-/// The grounds of a refund that the payee's agency has made (追回, rules `correction-recovery` and `premium-refund`).
+/// The grounds of a refund that the payee's agency has made (追回, rules `correction-recovery` and
+/// `premium-refund`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recovery {
     /// The area or the province.
@@ -358,7 +357,8 @@ pub struct RefundPart {
     pub to: Destination,
 }
 
-/// The destination of refunded money (rules `refund-destination`, `refund-after-move` and `refund-during-transfer`).
+/// The destination of refunded money (rules `refund-destination`, `refund-after-move` and
+/// `refund-during-transfer`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Destination {
     /// The quota that had paid. This area keeps the donor's account.

@@ -161,9 +161,8 @@ impl State {
         field(*table).ok_or(DecodeError::Layout)?.get_mut(self).open_lazily(name, value)
     }
 
-    /// Loads a stored part, and returns the number of its records. Parts must
-    /// come in the order of their names. [`State::finish_loading`] must follow the last
-    /// one.
+    /// Loads a stored part, and returns the number of its records. Parts must come in the order of their
+    /// names. [`State::finish_loading`] must follow the last one.
     ///
     /// # Errors
     /// The part is damaged or out of order.

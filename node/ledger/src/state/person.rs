@@ -32,11 +32,9 @@ pub struct PersonRecord {
     pub suspended: Option<Box<Suspension>>,
     /// The open transfer to another province.
     pub transfer: Option<CaseNo>,
-    /// A transfer that failed. Until the person is insured again, the balance may be paid out
-    /// for it.
+    /// A transfer that failed. Until the person is insured again, the balance may be paid out for it.
     pub failed_transfer: Option<CaseNo>,
-    /// Set while ticks are still releasing the person's relations. None of these can be used
-    /// any more.
+    /// Set while ticks are still releasing the person's relations. None of these can be used any more.
     pub releasing: Option<ReleaseCause>,
     /// The number of open holds of which the person is the beneficiary or a donor. Each leg counts.
     pub holds: u32,
@@ -106,8 +104,7 @@ impl PersonRecord {
         self.account.as_mut().expect("a donor is insured with 310 and has an account")
     }
 
-    /// The reason for which the person has no usable insurance now. If there are several, the
-    /// first one.
+    /// The reason for which the person has no usable insurance now. If there are several, the first one.
     pub(crate) fn why_not_insured(&self) -> Option<Refusal> {
         match self.status {
             InsuranceStatus::Deceased => Some(Refusal::PersonDeceased),

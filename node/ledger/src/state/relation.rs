@@ -81,7 +81,8 @@ pub struct RelationRecord {
     /// Set once it is released or closed, from `level::RELATION_HISTORY` on.
     #[serde(with = "codec::later")]
     pub end: Option<Box<End>>,
-    /// Set once money has gone to the donor from `level::QUOTA_BOUNDS_UNDOING` on. See [`State::reclaimable`].
+    /// Set once money has gone to the donor from `level::QUOTA_BOUNDS_UNDOING` on. See
+    /// [`State::reclaimable`].
     #[serde(with = "codec::later")]
     pub reclaimable: Option<Box<Sum>>,
 }
@@ -98,7 +99,8 @@ pub struct End {
     pub delayed: Option<Fen>,
 }
 
-/// The agencies that have acted for the parties of a relation at their service counters (rule `rights-counter`).
+/// The agencies that have acted for the parties of a relation at their service counters (rule
+/// `rights-counter`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counter {
     /// The day on which an imported relation began in the books of its province.
@@ -217,8 +219,9 @@ impl Direct {
 }
 
 impl State {
-    /// True if refunded or released money can return to a quota (rule `refund-destination`). After ledger time was set
-    /// back, a quota that a tick has released may look unexpired. No tick would release its money again.
+    /// True if refunded or released money can return to a quota (rule `refund-destination`). After ledger
+    /// time was set back, a quota that a tick has released may look unexpired. No tick would release its
+    /// money again.
     pub(crate) fn accepts_refunds(&self, relation: RelationNo) -> bool {
         let record = &self.relations[relation];
         let is_swept = record.swept && self.rule_level() >= level::SWEPT_QUOTAS_STAY_EMPTY;
@@ -294,9 +297,8 @@ impl RelationRecord {
         self.state == RelationState::Active
     }
 
-    /// True if the relation is active and no tick is about to end it. `donor` and `beneficiary`
-    /// are its parties. If the relations of either are being released, this one counts as
-    /// ended.
+    /// True if the relation is active and no tick is about to end it. `donor` and `beneficiary` are its
+    /// parties. If the relations of either are being released, this one counts as ended.
     pub(crate) fn is_usable(&self, donor: &PersonRecord, beneficiary: &PersonRecord) -> bool {
         self.is_active() && donor.releasing.is_none() && beneficiary.releasing.is_none()
     }

@@ -1,5 +1,5 @@
-//! The money that an account retains, because the refund that gave it back may be undone (rules `retention-time`
-//! and `retention-unanswered`).
+//! The money that an account retains, because the refund that gave it back may be undone (rules
+//! `retention-time` and `retention-unanswered`).
 //!
 //! A retention moves no money. It only lowers the part of a balance or a quota that may be taken.
 
@@ -16,7 +16,8 @@ pub struct Retention {
     pub refund: RefundNo,
     /// The relation that had paid the part, or none for the own account.
     pub relation: Option<RelationNo>,
-    /// The money that went to the quota, and has not returned to the donor since. It may have been spent again.
+    /// The money that went to the quota, and has not returned to the donor since. It may have been spent
+    /// again.
     pub in_quota: Fen,
     /// The rest of the part, which went to the available balance.
     pub in_account: Fen,

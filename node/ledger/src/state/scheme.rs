@@ -42,7 +42,8 @@ impl State {
         self.provinces.get(province).map(|record| record.terms_at(self.now)).unwrap_or_default()
     }
 
-    /// The activation that has put a rule level into force. Only those from [`level::ACTIVATIONS`] on are known.
+    /// The activation that has put a rule level into force. Only those from [`level::ACTIVATIONS`] on are
+    /// known.
     pub(crate) fn activation_of(&self, level: u16) -> Option<Activation> {
         self.activations.iter().find(|(activated, _)| **activated >= level).map(|(_, activation)| *activation)
     }
@@ -287,14 +288,12 @@ impl CalendarRecord {
 /// The prices of a premium in an area and a year.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TariffRecord {
-    /// The prices, each with its effective date. They are sorted by date, and later versions
-    /// come last.
+    /// The prices, each with its effective date. They are sorted by date, and later versions come last.
     pub versions: Vec<(Stamp, Tariff)>,
 }
 
 impl TariffRecord {
-    /// The price in force at this moment, if there is one. It is the last version that was
-    /// effective by then.
+    /// The price in force at this moment, if there is one. It is the last version that was effective by then.
     pub fn in_force(&self, at: Stamp) -> Option<Tariff> {
         in_force(&self.versions, at)
     }

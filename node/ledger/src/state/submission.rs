@@ -1,8 +1,8 @@
 //! Records who has sent which decisions (rule `request-sender`).
 //!
-//! The journal has the senders, too, but a backup does not contain the journal. So the state keeps one record for
-//! consecutive decisions with the same sender. The submissions with the same name, serial number or member of staff
-//! form a linked list, which costs a few bytes and no index.
+//! The journal has the senders, too, but a backup does not contain the journal. So the state keeps one record
+//! for consecutive decisions with the same sender. The submissions with the same name, serial number or
+//! member of staff form a linked list, which costs a few bytes and no index.
 
 use super::{SenderKeyNo, State, SubmissionNo};
 use crate::decision::Answer;
@@ -39,7 +39,8 @@ pub struct SenderKeyRecord {
 }
 
 impl State {
-    /// Records the senders of the current entry. A repeated request is no decision, and keeps its first sender.
+    /// Records the senders of the current entry. A repeated request is no decision, and keeps its first
+    /// sender.
     pub(crate) fn record_senders(&mut self, senders: &Senders, mut answers: &[Answer]) {
         for (count, sender) in senders.runs() {
             let run;
@@ -80,8 +81,8 @@ impl State {
         Sender { name: name.expect("every sender has a name"), serial, staff, approver }
     }
 
-    /// The submissions with a key, the newest first. They begin with `from`, or with the newest of all. There are
-    /// none if `from` does not have this key.
+    /// The submissions with a key, the newest first. They begin with `from`, or with the newest of all. There
+    /// are none if `from` does not have this key.
     pub fn submissions_with(
         &self,
         key: SenderKey,

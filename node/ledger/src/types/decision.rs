@@ -24,8 +24,7 @@ pub struct Answer {
     pub position: Position,
     /// The decision.
     pub outcome: Outcome,
-    /// True if this is the remembered answer to an earlier request with this id. Nothing
-    /// happened now.
+    /// True if this is the remembered answer to an earlier request with this id. Nothing happened now.
     pub repeated: bool,
     /// The position of the request's reversal, if there was one. The request has no effect then.
     pub reversed_by: Option<Position>,

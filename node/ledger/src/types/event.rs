@@ -63,8 +63,7 @@ pub enum Event {
     /// A relation began.
     RelationAccepted {
         relation: RelationId,
-        /// The number of relations accepted so far, this one included. It is the default
-        /// order of deduction.
+        /// The number of relations accepted so far, this one included. It is the default order of deduction.
         sequence: u64,
     },
     /// A proposal was declined or withdrawn.
@@ -171,7 +170,8 @@ pub enum Event {
         /// an area was not open, or the donor may not pay now (rules `payment-across-provinces` and
         /// `payment-skipped-donors`).
         skipped: Vec<Skipped>,
-        /// The reason for which the own account was skipped while something was left to pay (rule `outside-spending`).
+        /// The reason for which the own account was skipped while something was left to pay (rule
+        /// `outside-spending`).
         #[serde(with = "codec::later")]
         own_skipped: Option<Refusal>,
     },
@@ -217,8 +217,7 @@ pub enum Event {
         #[serde(with = "codec::later")]
         retained: Option<Box<Retained>>,
     },
-    /// Some relations of a person are still to be released by ticks. None of them can be used
-    /// any more.
+    /// Some relations of a person are still to be released by ticks. None of them can be used any more.
     ReleasesUnderWay { person: Person },
     /// The insurance status was set.
     InsuranceStatusSet { person: Person, status: InsuranceStatus },

@@ -110,8 +110,7 @@ impl fmt::Debug for Person {
     }
 }
 
-/// A designated institution (定点医药机构) by its `fixmedins_code`: H (hospital) or P (pharmacy), and 11
-/// digits.
+/// A designated institution (定点医药机构) by its `fixmedins_code`: H (hospital) or P (pharmacy), and 11 digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "(u64, u32)", into = "(u64, u32)")]
 pub struct Institution([u8; 12]);
@@ -163,8 +162,7 @@ impl Institution {
     }
 }
 
-/// A transaction's position in the log. It is also the id of the record that the transaction
-/// creates.
+/// A transaction's position in the log. It is also the id of the record that the transaction creates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Position {
     /// The log index of the entry.

@@ -68,7 +68,8 @@ pub enum InstitutionKind {
     Pharmacy = 2,
 }
 
-/// The status of a person's insurance (`psn_insu_stas`), as the person's agency reports it (rule `person-status`).
+/// The status of a person's insurance (`psn_insu_stas`), as the person's agency reports it (rule
+/// `person-status`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum InsuranceStatus {
@@ -275,8 +276,7 @@ pub enum Expiry {
     At(Stamp),
 }
 
-/// The limits of direct aid (家庭共济), in which a beneficiary draws on the donor's account without a
-/// quota.
+/// The limits of direct aid (家庭共济), in which a beneficiary draws on the donor's account without a quota.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DirectLimits {
     /// The limit of one payment.

@@ -1,5 +1,4 @@
-//! All limits of the ledger. They are part of the rules: a change would change the meaning of
-//! existing logs.
+//! All limits of the ledger. They are part of the rules: a change would change the meaning of existing logs.
 
 use crate::stamp::{DAY_MS, HOUR_MS};
 
@@ -60,7 +59,8 @@ pub const MAX_MOVES_FOLLOWED: usize = 16;
 /// The most changes of a person's id and joined records together.
 pub const MAX_IDS: usize = 32;
 
-/// Refunds of one payment that are searched for a recovery. The bill of a payment with more is not paid again.
+/// Refunds of one payment that are searched for a recovery. The bill of a payment with more is not paid
+/// again.
 pub const MAX_REFUNDS_EXAMINED: usize = 256;
 
 /// The last closed months whose unpaid lines a prepayment fund guarantees. A recall reads all of these lines.
@@ -155,7 +155,8 @@ pub const MAX_FINDINGS: usize = 1_000;
 /// The most payments that are not refunded in full for one person, kind of premium and year.
 pub const MAX_UNREFUNDED_PREMIUMS: usize = 16;
 
-/// The months for which an employee whose insurance is stopped or in arrears keeps it, and with it her relations.
+/// The months for which an employee whose insurance is stopped or in arrears keeps it, and with it her
+/// relations.
 pub const GAP_MONTHS: u8 = 3;
 
 /// How much older than the newest export a reported one may be, because corrected rows arrive after their

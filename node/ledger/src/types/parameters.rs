@@ -207,8 +207,7 @@ pub struct AreaTerms {
     /// The amount that a donor's account must keep when money is frozen for a relation
     /// (安全保障基线). The owner may spend it. Default: 0.
     pub floor: Fen,
-    /// True if quotas of other provinces pay for the area's insured at its own institutions. Default:
-    /// true.
+    /// True if quotas of other provinces pay for the area's insured at its own institutions. Default: true.
     pub pays_here: bool,
     /// True if quotas pay for them in other areas, too. Default: true.
     pub pays_elsewhere: bool,
@@ -238,8 +237,8 @@ pub struct ProvinceTerms {
     pub raises_per_day: Option<u16>,
     /// Replaces [`Policy::raise_max`].
     pub raise_max: Option<Fen>,
-    /// True if relatives inside the province may draw on a donor's account directly (家庭共济, rule `direct-aid`). Default:
-    /// false.
+    /// True if relatives inside the province may draw on a donor's account directly (家庭共济, rule
+    /// `direct-aid`). Default: false.
     pub direct_aid: bool,
 }
 

@@ -238,8 +238,7 @@ refusals! {
     ApplicationNotOpen = 516,
     /// The beneficiary already has the most donors, or the most proposals that wait for an answer.
     DonorsFull = 509,
-    /// The order has something that is not an active relation of the beneficiary, or a
-    /// duplicate.
+    /// The order has something that is not an active relation of the beneficiary, or a duplicate.
     OrderInvalid = 510,
     // Quotas and payments (6xx).
     /// An area is not open for cross-province aid at this time.
@@ -323,8 +322,7 @@ refusals! {
     RefundTooLate = 623,
     /// The refund is larger than the rest of the settlement, or there is no rest.
     RefundExceedsPayment = 607,
-    /// The ledger does not know requests with ids of this age, and cannot refuse them in
-    /// advance.
+    /// The ledger does not know requests with ids of this age, and cannot refuse them in advance.
     OriginalOutOfWindow = 624,
     /// Requests of this kind cannot be reversed.
     NotReversible = 625,

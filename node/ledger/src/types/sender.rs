@@ -1,5 +1,6 @@
-//! The senders of transactions. A caller is the party for which a transaction is decided, such as a hospital. Its
-//! sender is the holder of the certificate that has brought it, such as a gateway or a clerk. No rule reads a sender.
+//! The senders of transactions. A caller is the party for which a transaction is decided, such as a hospital.
+//! Its sender is the holder of the certificate that has brought it, such as a gateway or a clerk. No rule
+//! reads a sender.
 
 use crate::id::Reference;
 use alloc::vec::Vec;
@@ -55,7 +56,8 @@ impl SenderKey {
     }
 }
 
-/// The senders of the transactions in a log entry, run-length encoded. Transactions behind the last run have none.
+/// The senders of the transactions in a log entry, run-length encoded. Transactions behind the last run have
+/// none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Senders(Vec<Run>);
 

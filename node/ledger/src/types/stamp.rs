@@ -71,8 +71,7 @@ impl Stamp {
 pub struct At {
     /// The entry's log index.
     pub index: u64,
-    /// The leader's clock. Ledger time is the larger of this and the last one, unless it is set
-    /// back.
+    /// The leader's clock. Ledger time is the larger of this and the last one, unless it is set back.
     pub stamp: Stamp,
 }
 

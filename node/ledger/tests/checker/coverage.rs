@@ -9,8 +9,8 @@ use ledger::state::Payee;
 use ledger::{Answer, Caller, Event, Outcome, Refusal, RelationId, Transaction};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Cases of later levels that no event, verb or refusal shows by itself. Each is a verb with one of its events,
-/// or with a label from [`Coverage::note_cases`].
+/// Cases of later levels that no event, verb or refusal shows by itself. Each is a verb with one of its
+/// events, or with a label from [`Coverage::note_cases`].
 const CASES: &[(TransactionType, &str)] = &[
     (TransactionType::EnrolPerson, "AccountDebited"),
     (TransactionType::SendTransfer, "AccountDebited"),

@@ -42,8 +42,7 @@ const STORE_INTERVAL: u64 = 23;
 
 pub struct Checker {
     pub plain: Replica,
-    /// A second state. It makes a forecast before each entry, and restarts whenever it is
-    /// stored.
+    /// A second state. It makes a forecast before each entry, and restarts whenever it is stored.
     in_dry_run: Replica,
     pub model: Model,
     pub sender: Sender,
@@ -179,8 +178,8 @@ impl Checker {
         }
     }
 
-    /// Checks the promise of rule `retention-unanswered`: a cancellation whose money was retained from its first
-    /// step on can fail, whatever has happened since.
+    /// Checks the promise of rule `retention-unanswered`: a cancellation whose money was retained from its
+    /// first step on can fail, whatever has happened since.
     fn check_refused_cancellation(&self, transaction: &Transaction, answer: &Answer) -> CheckResult {
         let Call::TrackCancellation(step) = &transaction.call else { return Ok(()) };
         let is_refused = matches!(answer.outcome, Outcome::Refused(Refusal::ReversalImpossible, _));
@@ -190,8 +189,7 @@ impl Checker {
         Ok(())
     }
 
-    /// Stores both states, and compares their parts. One state then restarts from what was
-    /// stored.
+    /// Stores both states, and compares their parts. One state then restarts from what was stored.
     fn store(&mut self) -> CheckResult {
         self.plain.store()?;
         self.in_dry_run.store()?;
@@ -258,8 +256,8 @@ pub fn play_world(seed: u64, report: &mut Coverage) -> Result<u64, String> {
     }
 }
 
-/// Plays a world in which provinces keep their accounts outside nearly all the time, and their persons often move,
-/// are joined, and are enrolled by bindings.
+/// Plays a world in which provinces keep their accounts outside nearly all the time, and their persons often
+/// move, are joined, and are enrolled by bindings.
 pub fn play_world_of_books(seed: u64, length: usize, report: &mut Coverage) -> CheckResult {
     use TransactionType::*;
     let frequency = |&(payload, usual): &(TransactionType, u16)| match payload {
@@ -299,8 +297,8 @@ pub fn play_world_of_refunds(seed: u64, length: usize, report: &mut Coverage) ->
     }
 }
 
-/// Plays a world at level 8, or from level 9 on, and demands the laws of money of that level. Every other world has frequent refunds,
-/// or at level 10 frequent recoveries.
+/// Plays a world at level 8, or from level 9 on, and demands the laws of money of that level. Every other
+/// world has frequent refunds, or at level 10 frequent recoveries.
 pub fn play_world_of_money(seed: u64, level: u16, report: &mut Coverage) -> Result<MoneyLaws, String> {
     let mut rng = match (seed % 4, level) {
         (2 | 3, 10..) => frequent_recoveries(seed),
@@ -367,8 +365,8 @@ pub fn play_flood(kind: u8, report: &mut Coverage) -> Result<u64, String> {
     }
 }
 
-/// Shrinks a history with a difference. The result ends at the first difference, and none of its steps can be left
-/// out.
+/// Shrinks a history with a difference. The result ends at the first difference, and none of its steps can be
+/// left out.
 fn shrink(start: Start, mut steps: Vec<Step>, mut difference: String) -> String {
     if std::env::var_os("LAWS_UNSHORTENED").is_some() {
         return difference;

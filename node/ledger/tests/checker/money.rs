@@ -19,8 +19,8 @@ fn frozen_amounts(model: &Model, id: RelationId) -> Vec<(u64, Stamp)> {
     retained.chain(delayed).filter(|(amount, _)| *amount > 0).collect()
 }
 
-/// True if the ledger can tell the delayed returns of a donor apart. It cannot below level 10, nor after one was moved because
-/// time was set back.
+/// True if the ledger can tell the delayed returns of a donor apart. It cannot below level 10, nor after one
+/// was moved because time was set back.
 fn knows_delays(model: &Model, donor: Person) -> bool {
     let mut own = model.delays.iter().filter(|(id, _)| model.first_id(model.relations[id].donor) == donor);
     own.all(|(id, delay)| {
@@ -30,7 +30,8 @@ fn knows_delays(model: &Model, donor: Person) -> bool {
 }
 
 impl Checker {
-    /// Checks the third law of money: all that a relation was given is paid, returned, unused, held or frozen (rule `quota-money`).
+    /// Checks the third law of money: all that a relation was given is paid, returned, unused, held or frozen
+    /// (rule `quota-money`).
     pub(super) fn money_of_relations(&self) -> CheckResult {
         let state = &self.plain.state;
         let model = &self.model;
@@ -158,7 +159,8 @@ impl Checker {
         Ok(())
     }
 
-    /// Checks that the statements of all months show each change of a debt once, and alike for the nation and for its province.
+    /// Checks that the statements of all months show each change of a debt once, and alike for the nation and
+    /// for its province.
     pub(super) fn movements_of_debts(&self) -> CheckResult {
         let state = &self.plain.state;
         let model = &self.model;

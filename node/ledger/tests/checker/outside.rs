@@ -1,8 +1,8 @@
-//! The invariant of accounts that are kept outside (rules `outside-money-in` and `outside-spending`). It reads the
-//! real state and the real answers, and asks the model for no decision.
+//! The invariant of accounts that are kept outside (rules `outside-money-in` and `outside-spending`). It
+//! reads the real state and the real answers, and asks the model for no decision.
 //!
-//! Such an account grows only by fundings, refunds and transfers that arrive. Its available money falls only by debits
-//! and by undone refunds. So only money that the province has frozen for a quota is spent.
+//! Such an account grows only by fundings, refunds and transfers that arrive. Its available money falls only
+//! by debits and by undone refunds. So only money that the province has frozen for a quota is spent.
 
 use super::CheckResult;
 use ledger::decision::LegRefunded;

@@ -1,5 +1,4 @@
-//! The relations that a transaction has touched, and the verbs that can follow one another on a
-//! relation.
+//! The relations that a transaction has touched, and the verbs that can follow one another on a relation.
 
 use crate::model::Model;
 use crate::random::TransactionType;
@@ -8,7 +7,8 @@ use ledger::decision::{LegPaid, LegRefunded, ReleaseCause};
 use ledger::rules::*;
 use ledger::{Call, Event, Person, RelationId};
 
-/// The verb as which a call counts in pairs. Those of later levels do to a relation what an older one does, or count as none.
+/// The verb as which a call counts in pairs. Those of later levels do to a relation what an older one does,
+/// or count as none.
 pub fn equivalent_transaction_type(call: &Call) -> TransactionType {
     match call {
         Call::BookCredit(_) | Call::DebitAccount(_) => TransactionType::CreditAccount,
@@ -195,8 +195,8 @@ fn transition(transaction_type: TransactionType) -> Option<Transition> {
     Some(Transition { before, after })
 }
 
-/// Possible pairs that a run may miss. A closed wallet opens by itself only under policies without
-/// offers. So the policy must change while an offer waits. An enrolment passes an open hold only if it confirms a
+/// Possible pairs that a run may miss. A closed wallet opens by itself only under policies without offers. So
+/// the policy must change while an offer waits. An enrolment passes an open hold only if it confirms a
 /// provisional one.
 pub const RARE: [(TransactionType, TransactionType); 3] = [
     (TransactionType::DeactivateWallet, TransactionType::AcceptOffer),
@@ -222,8 +222,7 @@ pub fn is_possible(first: TransactionType, second: TransactionType) -> bool {
         // Persons who move have no open hold.
         (MoveWithinProvince | ApplyTransfer, _) if resolves.contains(&second) => true,
         (_, ConfirmSpend | VoidSpend) if steps.contains(&first) => true,
-        // A transfer begins with the end of all relations, so its other steps do not follow
-        // on them directly.
+        // A transfer begins with the end of all relations, so its other steps do not follow on them directly.
         (ReleaseRelation | ConfirmSpend | VoidSpend | ProposeRelation, _) if steps.contains(&second) => true,
         (DeclineRelation | Tick, _) if late.contains(&second) => true,
         // Once the balance is sent, there is nothing left to release or to answer.

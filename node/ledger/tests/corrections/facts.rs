@@ -1,7 +1,8 @@
 //! What the parties can observe of a ledger: balances, rights and the settings in force.
 //!
-//! Each fact belongs to an aspect, whose label the page names if it may stay changed. Histories are no facts, because
-//! no correction removes an entry. A relation is known by its two persons, so that a new one can take its place.
+//! Each fact belongs to an aspect, whose label the page names if it may stay changed. Histories are no facts,
+//! because no correction removes an entry. A relation is known by its two persons, so that a new one can take
+//! its place.
 
 use super::copy::LedgerCopy;
 use super::settings;
@@ -181,7 +182,8 @@ fn observe_account(facts: &mut Facts, state: &State, person: PersonNo) {
     facts.put("account", subject, state.account_area(person));
     let in_transit = record.transfer.map_or(0, |case| state.cases[case].balance.get());
     if state.holds_externally(account.area, state.time()) {
-        // The money is in the province's book. What the ledger has made that book spend is among the facts of clearing.
+        // The money is in the province's book. What the ledger has made that book spend is among the facts of
+        // clearing.
         facts.put_any("unfreezing", subject, account.available.get() + in_transit);
     } else {
         let total = account.available.get() + account.reserved.get() + account.held.get() + in_transit;
@@ -262,7 +264,8 @@ fn observe_refund_rights(facts: &mut Facts, ledger: &mut LedgerCopy) {
     }
 }
 
-/// Observes the premiums that are paid, and what was refunded of the payments to institutions, by their sources.
+/// Observes the premiums that are paid, and what was refunded of the payments to institutions, by their
+/// sources.
 fn observe_payments(facts: &mut Facts, state: &State) {
     for (payment, record) in state.payments.iter() {
         let unrefunded = record.unrefunded();

@@ -149,7 +149,8 @@ impl<'a> History<'a> {
         }
     }
 
-    /// The events of a transaction, if an agency sends it, the ledger will carry it out, and its verb has its turn.
+    /// The events of a transaction, if an agency sends it, the ledger will carry it out, and its verb has its
+    /// turn.
     fn events_if_mistake(&mut self, transaction: &Transaction) -> Option<Events> {
         let name = transaction.call.name();
         let is_of_agency =
@@ -168,7 +169,8 @@ impl<'a> History<'a> {
         }
     }
 
-    /// True if a province will change where it keeps its accounts. The page leaves a correction after that to its book.
+    /// True if a province will change where it keeps its accounts. The page leaves a correction after that to
+    /// its book.
     fn has_changeover_after(&self, now: Stamp) -> bool {
         let mut changeovers =
             self.state.provinces.iter().flat_map(|(_, record)| record.keeping.iter().flatten());
@@ -195,7 +197,8 @@ impl<'a> History<'a> {
     }
 }
 
-/// True for an amount after which no credit fits into the account, not even a correction (rule `account-amounts`).
+/// True for an amount after which no credit fits into the account, not even a correction (rule
+/// `account-amounts`).
 fn has_largest_amount(call: &Call) -> bool {
     let amount = match call {
         Call::CreditAccount(credit) => credit.amount,

@@ -1,13 +1,15 @@
-//! Checks that every mistake of an agency, a province or the nation has the way back that `docs/corrections.md` names.
+//! Checks that every mistake of an agency, a province or the nation has the way back that
+//! `docs/corrections.md` names.
 //!
-//! Random histories are played at the latest rule level. Now and then, a transaction counts as a mistake, and two
-//! copies of the ledger are made: one without it, and one with it. The same time passes in both. A clerk then
-//! corrects the second copy (`ways`), and what the parties can observe of the two is compared (`facts`). The page
-//! must name every verb that the clerk has sent, every condition that has stopped her, and everything that stays.
+//! Random histories are played at the latest rule level. Now and then, a transaction counts as a mistake, and
+//! two copies of the ledger are made: one without it, and one with it. The same time passes in both. A clerk
+//! then corrects the second copy (`ways`), and what the parties can observe of the two is compared (`facts`).
+//! The page must name every verb that the clerk has sent, every condition that has stopped her, and
+//! everything that stays.
 //!
-//! `CORRECTIONS_SEED` chooses the histories, and `CORRECTIONS_CASES` sets their number. History n of seed s is the
-//! first one of seed s + n. The usual seed is fixed, because others may reach a rare case that the page does not name
-//! yet, which says nothing about the change that is being checked.
+//! `CORRECTIONS_SEED` chooses the histories, and `CORRECTIONS_CASES` sets their number. History n of seed s
+//! is the first one of seed s + n. The usual seed is fixed, because others may reach a rare case that the
+//! page does not name yet, which says nothing about the change that is being checked.
 
 mod conditions;
 mod copy;
@@ -31,7 +33,8 @@ const CASES: u64 = 12;
 const MAX_FURTHER_CASES: u64 = 60;
 const COMMAND: &str = "cargo test --workspace --test ledger corrections:: -- --nocapture";
 
-/// The number of histories from which each claim of each row must have come true. Fewer ones miss the rare claims.
+/// The number of histories from which each claim of each row must have come true. Fewer ones miss the rare
+/// claims.
 const CASES_FOR_ALL_CLAIMS: u64 = 1_000;
 /// How often each verb must have been done by mistake, and how often each way back must have worked.
 const MIN_MISTAKES: usize = 5;
@@ -195,7 +198,8 @@ impl Judge {
             .then_some(Irreversible { transaction_type, changes })
     }
 
-    /// The verbs that were not really done by mistake, or whose rows have not really come true, each with its gap.
+    /// The verbs that were not really done by mistake, or whose rows have not really come true, each with its
+    /// gap.
     fn gaps(&self) -> BTreeMap<String, &'static str> {
         let gap = |transaction_type: &str| {
             let Some(tally) =

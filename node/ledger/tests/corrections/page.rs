@@ -1,9 +1,9 @@
 //! Reads the tables of mistakes in `docs/corrections.md`, and the table of rights in `docs/rules.md`.
 //!
-//! A row has five cells: the mistakes, the way back, its senders, its conditions, and what stays. Verbs stand in
-//! backticks. A condition and a remainder are links of the form `[any words][label]`, whose labels are the same in
-//! both languages. A label that is a verb adds all that the row of this verb says. A label in the first line
-//! of an item of a list holds for all rows.
+//! A row has five cells: the mistakes, the way back, its senders, its conditions, and what stays. Verbs stand
+//! in backticks. A condition and a remainder are links of the form `[any words][label]`, whose labels are the
+//! same in both languages. A label that is a verb adds all that the row of this verb says. A label in the
+//! first line of an item of a list holds for all rows.
 
 use ledger::{Call, Caller};
 use std::collections::BTreeSet;

@@ -184,8 +184,8 @@ impl Correction<'_> {
         self.ledger.state.cases.key(self.found().transfer.expect("an open transfer"))
     }
 
-    /// Takes the steps of a transfer up to its state. If the ledger keeps the account that arrives, money that has
-    /// stayed in a province's book is credited again.
+    /// Takes the steps of a transfer up to its state. If the ledger keeps the account that arrives, money
+    /// that has stayed in a province's book is credited again.
     fn transfer(&mut self, Transfer { from, to, state, kept_status }: Transfer) -> Attempt {
         let old = Caller::Agency(from);
         let new = Caller::Agency(to);

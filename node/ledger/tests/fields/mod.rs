@@ -9,13 +9,13 @@ use serde::forward_to_deserialize_any;
 
 pub type Result<T> = std::result::Result<T, Error>;
 
-/// The values of fields. `kind` is the name of the field's type if it has one of its own, such as `Person`, and
-/// else that of its number, such as `u32` for areas.
+/// The values of fields. `kind` is the name of the field's type if it has one of its own, such as `Person`,
+/// and else that of its number, such as `u32` for areas.
 pub trait Source {
     /// A struct with this name begins.
     fn begin(&mut self, _name: &str) {}
-    /// A number, a person, a moment or an id. Months are counted from the year 0, and positions have their offset
-    /// in the last 16 bits.
+    /// A number, a person, a moment or an id. Months are counted from the year 0, and positions have their
+    /// offset in the last 16 bits.
     fn number(&mut self, field: &str, kind: &str) -> Result<u128>;
     /// A code or a reference.
     fn text(&mut self, field: &str, kind: &str) -> Result<String>;

@@ -25,8 +25,8 @@ impl Model {
         donor.life.uncovered.is_some() && self.outside_keeping(account_area(donor)).is_some()
     }
 
-    /// After a transaction, each mark goes to the record that stands for its person, if the province that had the
-    /// account still has it. Otherwise it ends.
+    /// After a transaction, each mark goes to the record that stands for its person, if the province that had
+    /// the account still has it. Otherwise it ends.
     pub(super) fn settle_marks(&mut self, areas_before: &[(Person, Areas)], events: &mut Vec<Event>) {
         let mut marks = vec![];
         for &(id, Areas { account: area, .. }) in areas_before {

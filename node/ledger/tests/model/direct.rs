@@ -12,14 +12,16 @@ pub struct DirectAid {
     pub limits: DirectLimits,
     /// The month in which money was last taken, or else the one of the proposal.
     pub month: Month,
-    /// The highest monthly limit of each month in which money was taken or the limits were set, from level 10 on.
+    /// The highest monthly limit of each month in which money was taken or the limits were set, from level 10
+    /// on.
     pub highest: Vec<(Month, u64)>,
 }
 
 /// The most earlier months or days whose use of a limit the ledger keeps, in case time is set back.
 const MAX_PERIODS_KEPT: usize = 12;
 
-/// Records that the current month or day of a limit changes from `left` to `to`. Periods in closed months are dropped.
+/// Records that the current month or day of a limit changes from `left` to `to`. Periods in closed months are
+/// dropped.
 pub(super) fn rotate_period<P: Copy + Eq>(periods: &mut Vec<P>, left: P, to: P, is_open: impl Fn(P) -> bool) {
     if left != to {
         periods.push(left);

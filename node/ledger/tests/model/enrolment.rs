@@ -95,7 +95,8 @@ impl Model {
         let elsewhere = money && insured.account != Some(area);
         let may_leave_money = insurance == Insurance::Resident && (ended || !moves);
         let stranded = elsewhere && !may_leave_money;
-        // A province that keeps the account outside keeps the money, too. All of it must be free in this step.
+        // A province that keeps the account outside keeps the money, too. All of it must be free in this
+        // step.
         let money_stays_in_book =
             self.is_externally_held(person) && self.open_relations(person).len() <= MAX_RELEASES_PER_STEP;
         let stays_behind = stranded && !money_stays_in_book;

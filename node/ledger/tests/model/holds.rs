@@ -31,8 +31,8 @@ impl Model {
         vec![Event::HoldReleased { hold, amount: fen(amount), own, legs: legs.into() }]
     }
 
-    /// True if the person is party to a hold that prevents a move. Below level 3, an expired hold did so, too, until a
-    /// tick released it.
+    /// True if the person is party to a hold that prevents a move. Below level 3, an expired hold did so,
+    /// too, until a tick released it.
     pub(super) fn has_open_hold(&self, person: Person) -> bool {
         let open = |hold: &HoldId| {
             self.rule_level < level::EXPIRED_HOLDS_RELEASED_FIRST || self.now < self.holds[hold].expires

@@ -1,5 +1,5 @@
-//! Later ids, and persons who were enrolled twice. The model knows everybody by the first id, so it translates each
-//! request when it arrives, and each event when it leaves.
+//! Later ids, and persons who were enrolled twice. The model knows everybody by the first id, so it
+//! translates each request when it arrives, and each event when it leaves.
 
 use super::relations::MAX_RELEASES_PER_STEP;
 use super::retention::Retained;
@@ -39,7 +39,8 @@ pub struct LifeFacts {
     pub account_stop: Option<ledger::state::Suspension>,
 }
 
-/// Replaces each person that a caller and a call name, except for the ids that `ReplaceId` and `FreeId` give and take.
+/// Replaces each person that a caller and a call name, except for the ids that `ReplaceId` and `FreeId` give
+/// and take.
 pub fn map_persons(caller: &mut Caller, call: &mut Call, replace: impl Fn(Person) -> Person) {
     let mut named: Vec<&mut Person> = match call {
         Call::EnrolPerson(EnrolPerson { person, .. })

@@ -82,8 +82,9 @@ impl Model {
         account.is_some_and(|area| self.outside_keeping(area).is_some())
     }
 
-    /// The booking that has used a reference: one of the area that keeps the account, or one of this person in an area
-    /// of the same province that the account has left, or in which it was before a merger or under another id.
+    /// The booking that has used a reference: one of the area that keeps the account, or one of this person
+    /// in an area of the same province that the account has left, or in which it was before a merger or under
+    /// another id.
     pub(super) fn booking_with_reference(&self, person: Person, reference: Reference) -> Option<Position> {
         let person = self.first_id(person);
         let here = account_area(self.insured(person));
@@ -111,7 +112,8 @@ impl Model {
         found.map(|(at, _)| *at)
     }
 
-    /// True if a bridge has made a booking, or the account was kept outside then, by the terms that were known.
+    /// True if a bridge has made a booking, or the account was kept outside then, by the terms that were
+    /// known.
     pub(super) fn is_in_book(&self, position: Position, booking: &Booking) -> bool {
         let terms = self.account_keeping.get(&booking.area.province()).into_iter().flatten();
         let known: Vec<_> = terms.filter(|(_, keeping)| keeping.set < position).copied().collect();

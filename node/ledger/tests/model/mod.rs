@@ -1,9 +1,8 @@
-//! The naive model: a second, simple ledger to compare the real one with. It follows the rule book, and not the code of
-//! the real rules.
+//! The naive model: a second, simple ledger to compare the real one with. It follows the rule book, and not
+//! the code of the real rules.
 //!
-//! It has plain maps, and moves money from pocket to pocket. It stores no sums that can be
-//! calculated. From the real ledger, it uses only the types (ids, calls, events, records), and no
-//! rule.
+//! It has plain maps, and moves money from pocket to pocket. It stores no sums that can be calculated. From
+//! the real ledger, it uses only the types (ids, calls, events, records), and no rule.
 //!
 //! A verb collects all reasons against it in any order ([`Reasons`]). The published order of precedence
 //! then decides which one is given.
@@ -105,7 +104,8 @@ pub struct Insured {
     pub raises: Vec<Day>,
     /// The last order of donors that the person has set.
     pub donor_order: Vec<RelationId>,
-    /// The areas of the insurance and of the account as they were last set. After a merger, they count as others.
+    /// The areas of the insurance and of the account as they were last set. After a merger, they count as
+    /// others.
     pub recorded_areas: RecordedAreas,
     pub life: LifeFacts,
 }
@@ -449,8 +449,7 @@ impl Model {
         answer
     }
 
-    /// True if the request was decided, and the decision or the time of its id is less than a
-    /// window ago.
+    /// True if the request was decided, and the decision or the time of its id is less than a window ago.
     pub fn remembers(&self, id: &(RequestId, Caller)) -> bool {
         let in_window = |time| time >= self.request_cutoff_ms;
         self.remembered.get(id).is_some_and(|earlier| in_window(earlier.at.0) || in_window(id.0.time_ms()))

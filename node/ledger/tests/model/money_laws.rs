@@ -1,13 +1,14 @@
 //! Laws of money. They follow from the answers alone, as a book or a platform would keep them.
 //!
-//! 1. No transaction raises a relation's net payments above the quota that it was given, less recalls and reductions.
-//! 2. What donors and the area pay of a revised bill is its revision's aid less the recoveries that were not withdrawn, and at
-//!    least zero. A refund or a cancellation beside the revisions can only lower it.
+//! 1. No transaction raises a relation's net payments above the quota that it was given, less recalls and
+//!    reductions.
+//! 2. What donors and the area pay of a revised bill is its revision's aid less the recoveries that were not
+//!    withdrawn, and at least zero. A refund or a cancellation beside the revisions can only lower it.
 //!
 //! `checker/money.rs` has the third one, which is about the parts of a relation's money.
 //!
-//! The area's debt for a bill never exceeds what it has withdrawn, and a refund takes its exact amount from the payment and
-//! that debt together.
+//! The area's debt for a bill never exceeds what it has withdrawn, and a refund takes its exact amount from
+//! the payment and that debt together.
 
 use super::Model;
 use super::records::RefundRecord;
@@ -37,7 +38,8 @@ pub struct MoneyLaws {
     quotas: BTreeMap<RelationId, Quota>,
     revisions: BTreeMap<BillKey, u32>,
     bills: BTreeMap<BillKey, RevisedBill>,
-    /// The number of transactions that were checked, and of the revisions among them that have deducted a recovery.
+    /// The number of transactions that were checked, and of the revisions among them that have deducted a
+    /// recovery.
     pub checked: u64,
     pub deductions: u64,
     pub debt_changes: u64,

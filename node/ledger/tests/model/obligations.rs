@@ -62,8 +62,7 @@ impl Model {
         }
     }
 
-    /// The debts between provinces if the month closed now, including these additional
-    /// payments.
+    /// The debts between provinces if the month closed now, including these additional payments.
     pub fn debts(&self, month: Month, more: &[(Area, Area, u64)]) -> BTreeMap<(Province, Province), u128> {
         let mut nets: BTreeMap<(Area, Area), i128> = BTreeMap::new();
         for ((at, payer, payee, _), ObligationSums { charged, refunded }) in &self.obligations {

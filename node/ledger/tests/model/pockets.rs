@@ -1,5 +1,5 @@
-//! The places in which money can be. It only moves from one pocket to another, as in double-entry bookkeeping, so the
-//! total never changes.
+//! The places in which money can be. It only moves from one pocket to another, as in double-entry
+//! bookkeeping, so the total never changes.
 
 use super::{HoldState, Model, RelationPhase};
 use ledger::state::OfferState;

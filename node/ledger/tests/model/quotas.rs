@@ -192,7 +192,8 @@ impl Model {
         Ok(vec![Event::QuotaReduced { relation: id, amount: fen(amount), unused, available }])
     }
 
-    /// All reasons against quota of the first wallet, except those of the account. No limit for new quotas applies.
+    /// All reasons against quota of the first wallet, except those of the account. No limit for new quotas
+    /// applies.
     pub(super) fn check_import(&self, id: RelationId, amount: u64) -> Result<Reasons, Refusal> {
         let mut reasons = Reasons::new();
         reasons.add_if(amount == 0, Refusal::AmountZero);

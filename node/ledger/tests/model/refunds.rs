@@ -262,8 +262,7 @@ impl Model {
         self.post_obligation(Side::Refunded, paid, payment.area, payment.usage, share);
         self.move_money(share, pocket, self.credit_pocket(owner));
         if let Some(id) = self.transfer_in_transit(owner) {
-            // The debt waits for the end of the transfer. Debts of the same area and
-            // use are added up.
+            // The debt waits for the end of the transfer. Debts of the same area and use are added up.
             let waiting = &mut self.cases.get_mut(&id).expect("known").waiting;
             match waiting.iter_mut().find(|(area, usage, _)| (*area, *usage) == (paid, payment.usage)) {
                 Some((_, _, sum)) => *sum = fen(sum.get() + share),
@@ -302,8 +301,8 @@ impl Model {
         });
     }
 
-    /// If a retained part of a refund is taken from the account although its quota goes on, the share of it that
-    /// is still in the quota.
+    /// If a retained part of a refund is taken from the account although its quota goes on, the share of it
+    /// that is still in the quota.
     pub(super) fn rest_in_quota(&self, refund: RefundId, id: RelationId) -> Option<u64> {
         let relation = &self.relations[&id];
         let mut parts = self.retained(relation.donor);

@@ -1,5 +1,4 @@
-//! Settings of the nation and the provinces: policies, areas, openings, tariffs, calendars and
-//! institutions.
+//! Settings of the nation and the provinces: policies, areas, openings, tariffs, calendars and institutions.
 
 use super::{Model, Openings, Reasons, RuleResult, in_force, level};
 use ledger::command::{InstitutionKind, KinshipScope, Policy, Premium, Tariff};

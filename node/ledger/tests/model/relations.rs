@@ -47,8 +47,7 @@ impl Model {
         relation.phase == RelationPhase::Proposed && self.now < relation.lapses
     }
 
-    /// True if the relation is active. While the relations of a party are being released, it
-    /// counts as ended.
+    /// True if the relation is active. While the relations of a party are being released, it counts as ended.
     pub fn is_active(&self, relation: &Relation) -> bool {
         let ending = |id: Person| self.insured(id).releasing.is_some();
         relation.phase == RelationPhase::Active && !ending(relation.donor) && !ending(relation.beneficiary)
@@ -119,7 +118,8 @@ impl Model {
         Ok(())
     }
 
-    /// Enrols or moves the parties, and takes that back if the relation is refused (rule `relation-enrolment`).
+    /// Enrols or moves the parties, and takes that back if the relation is refused (rule
+    /// `relation-enrolment`).
     pub(super) fn propose_relation(
         &mut self,
         at: Position,

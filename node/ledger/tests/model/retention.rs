@@ -155,8 +155,8 @@ impl Model {
         self.change_retained(refund, |_| false);
     }
 
-    /// Notes that so much money has gone from a quota to its donor. Retained money goes last, and of that the money
-    /// of unanswered cancellations first.
+    /// Notes that so much money has gone from a quota to its donor. Retained money goes last, and of that the
+    /// money of unanswered cancellations first.
     pub(super) fn note_release(&mut self, id: RelationId, released: u64) {
         let mut gone = self.retained_in_quota(id).saturating_sub(self.unused(id)).min(released);
         let now = self.now;

@@ -57,7 +57,8 @@ impl Model {
         claimed.filter(has_bill).or_else(|| self.revisions.get(&key)?.1)
     }
 
-    /// The bill of a payment, if it has revisions. A premium from the app may have the number of an insurer's bill.
+    /// The bill of a payment, if it has revisions. A premium from the app may have the number of an insurer's
+    /// bill.
     pub fn revised_bill(&self, id: PaymentId) -> Option<BillKey> {
         let payment = &self.payments[&id];
         let bill = payment.invoice.as_ref()?.bill?;
@@ -115,7 +116,8 @@ impl Model {
         self.recoveries(key).map_or(0, |recoveries| recoveries.sum.get().saturating_sub(withdrawn))
     }
 
-    /// What the donors are to pay after a revision. They pay before the area does, but never what they have got back.
+    /// What the donors are to pay after a revision. They pay before the area does, but never what they have
+    /// got back.
     fn wanted(&self, caller: &Caller, params: &ReviseBill) -> u64 {
         let key = (issuer(caller), params.bill);
         let most = self.recoveries(key).map_or(u64::MAX, |found| found.ceiling.get() - found.sum.get());

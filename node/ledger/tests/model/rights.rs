@@ -32,7 +32,8 @@ pub(super) fn as_agency(caller: &Caller) -> Option<Caller> {
     is_agency(caller).then_some(*caller)
 }
 
-/// True for the requests of persons about wallets, relations and quotas. Agencies take them at their counters.
+/// True for the requests of persons about wallets, relations and quotas. Agencies take them at their
+/// counters.
 pub fn is_sent_at_counter(call: &Call) -> bool {
     matches!(
         call,

@@ -9,8 +9,7 @@ const MAX_FORGOTTEN_PER_TICK: usize = 10_000;
 impl Model {
     pub(super) fn tick(&mut self) -> Vec<Event> {
         let cutoff_ms = self.request_cutoff_ms.min(RequestId::MAX_TIME_MS);
-        // Answers are forgotten in the order of their ids, up to the first that still
-        // counts.
+        // Answers are forgotten in the order of their ids, up to the first that still counts.
         let old = self.remembered.keys().take_while(|id| id.0.time_ms() < cutoff_ms && !self.remembers(id));
         let old: Vec<_> = old.take(MAX_FORGOTTEN_PER_TICK).copied().collect();
         if let Some((newest, _)) = old.last() {

@@ -19,7 +19,8 @@ impl Model {
         self.rule_level >= level::ACCOUNT_TRANSFER_KEEPS_AID && self.cases[&case].kept_status.is_some()
     }
 
-    /// A person as a patient or a beneficiary, for whom neither the transfer nor the stop of an account alone counts.
+    /// A person as a patient or a beneficiary, for whom neither the transfer nor the stop of an account alone
+    /// counts.
     pub(super) fn receiving(&self, insured: &Insured) -> Insured {
         let mut insured = self.with_stop(insured);
         insured.transfer.take_if(|case| self.moves_only_account(*case));
@@ -205,8 +206,7 @@ impl Model {
         Event::TransferFailed { case, returned: fen(returned) }
     }
 
-    /// Ends a transfer. The area that keeps the account now is owed the lines that have waited
-    /// for this.
+    /// Ends a transfer. The area that keeps the account now is owed the lines that have waited for this.
     fn end_case(&mut self, at: Position, case: CaseId, state: CaseState, keeper: Area) {
         let now = self.now;
         let record = self.cases[&case].clone();

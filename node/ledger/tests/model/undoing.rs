@@ -73,7 +73,8 @@ impl Model {
         })
     }
 
-    /// True within a week of a refund, and later if its parts could be paid anew (rule `reversal-after-a-week`).
+    /// True within a week of a refund, and later if its parts could be paid anew (rule
+    /// `reversal-after-a-week`).
     pub(super) fn may_undo_now(&self, caller: &Caller, id: RefundId) -> bool {
         let refund = &self.refunds[&id];
         if self.now.0.checked_sub(refund.at.0).is_some_and(|age| age < 7 * DAY_MS) {

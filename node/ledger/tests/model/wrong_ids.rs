@@ -1,5 +1,5 @@
-//! Ids that are freed, and joins that are undone. The model knows a person by the first id. If an earlier person is
-//! known by that one, it takes a stand-in.
+//! Ids that are freed, and joins that are undone. The model knows a person by the first id. If an earlier
+//! person is known by that one, it takes a stand-in.
 
 use super::ids::{MAX_ID_CHANGES, map_persons};
 use super::{Model, Pocket, Reasons, RuleResult, level};
@@ -30,7 +30,8 @@ impl Model {
         }
     }
 
-    /// The person to whom an id of a request leads. For an unknown one, it is the key that an enrolment would give.
+    /// The person to whom an id of a request leads. For an unknown one, it is the key that an enrolment would
+    /// give.
     pub fn leads_to(&self, id: Person) -> Person {
         self.key_beside(id, &BTreeMap::new())
     }
@@ -103,8 +104,8 @@ impl Model {
         [person].into_iter().chain(self.insured(person).life.joined.iter().copied()).collect()
     }
 
-    /// The key under which a request is remembered: that of its caller, or else the first one under any id that
-    /// the same person has had.
+    /// The key under which a request is remembered: that of its caller, or else the first one under any id
+    /// that the same person has had.
     pub(super) fn request_key(&self, request: RequestId, caller: Caller) -> (RequestId, Caller) {
         let own = (request, caller);
         let Caller::Person(id) = caller else { return own };

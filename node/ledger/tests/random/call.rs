@@ -9,8 +9,8 @@ use ledger::state::{CaseState, OfferState};
 use ledger::{Call, Caller};
 
 impl Sender {
-    /// One of the reports of level 9. Half of them are exports of one province, which has two files. From level 10 on, it has two
-    /// tables, and some of its loads fail.
+    /// One of the reports of level 9. Half of them are exports of one province, which has two files. From
+    /// level 10 on, it has two tables, and some of its loads fail.
     fn report(&mut self, model: &Model, plan: &RequestPlan) -> (Caller, Call) {
         let [digest_pick, type_pick, table_pick, failure_pick, ..] = plan.picks;
         let others = [
@@ -66,7 +66,8 @@ impl Sender {
                 plan.transaction_type = prerequisite(model, plan.transaction_type);
             }
         }
-        // Withdrawals take the place of some recoveries, so that the histories of earlier levels stay the same.
+        // Withdrawals take the place of some recoveries, so that the histories of earlier levels stay the
+        // same.
         if plan.transaction_type == TransactionType::Recover
             && plan.picks[7] >= 140
             && model.rule_level >= level::WITHDRAWALS
@@ -81,7 +82,8 @@ impl Sender {
             {
                 self.report(model, plan)
             }
-            // Like a second genesis, it changes nothing that a rule reads. In that place, the kept seeds still meet their cases.
+            // Like a second genesis, it changes nothing that a rule reads. In that place, the kept seeds
+            // still meet their cases.
             TransactionType::Genesis
                 if model.rule_level >= ledger::level::RESTRICTIONS && plan.picks[0].is_multiple_of(2) =>
             {

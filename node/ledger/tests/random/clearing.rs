@@ -81,8 +81,7 @@ impl Sender {
         }
     }
 
-    /// Usually a line of a closed month, often between two provinces. Otherwise a line that
-    /// does not exist.
+    /// Usually a line of a closed month, often between two provinces. Otherwise a line that does not exist.
     pub(super) fn line(
         &self,
         model: &Model,

@@ -145,8 +145,7 @@ impl Sender {
             _ => area(area_pick),
         };
         let insurance = if insurance_pick < 150 { Insurance::Employee } else { Insurance::Resident };
-        // A resident who is employed in the same area may keep the relations, if the policy
-        // says so.
+        // A resident who is employed in the same area may keep the relations, if the policy says so.
         let employed = |model: &Model, id: Person| {
             let insured = model.insured(id);
             insured.insurance == Insurance::Resident && !model.donors(id).is_empty()

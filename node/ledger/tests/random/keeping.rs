@@ -94,7 +94,8 @@ impl Sender {
         )
     }
 
-    /// A province changes over, or back. The third one is left alone, so that every month of a long history has debts.
+    /// A province changes over, or back. The third one is left alone, so that every month of a long history
+    /// has debts.
     fn keeping(&self, plan: &RequestPlan) -> (Caller, Call) {
         let [province_pick, moment_pick, outside_pick, seconds_pick, caller_pick, ..] = plan.picks;
         let number = if province_pick > 245 { 9 } else { [0, 0, 2, 6][usize::from(province_pick) % 4] };

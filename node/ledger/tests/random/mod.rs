@@ -172,7 +172,8 @@ pub enum Step {
     Flood(u8),
 }
 
-/// The random choices for one transaction. [`Sender`] turns them into a call that fits the state of the ledger.
+/// The random choices for one transaction. [`Sender`] turns them into a call that fits the state of the
+/// ledger.
 #[derive(Clone, Debug)]
 pub struct RequestPlan {
     pub transaction_type: TransactionType,

@@ -170,8 +170,7 @@ impl Sender {
         let today = model.now.day();
         let year = today.civil().0 + u16::from(next_year_pick > 240);
         let mut record = model.calendars.get(&year).cloned().unwrap_or_default();
-        // The day is usually in the near future, so that deadlines of transfers depend on
-        // it.
+        // The day is usually in the near future, so that deadlines of transfers depend on it.
         let mut day = Day((today.0 + 1 + u32::from(day_pick) % 30).saturating_sub(if past_pick > 235 {
             31
         } else {

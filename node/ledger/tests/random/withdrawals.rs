@@ -19,7 +19,8 @@ pub(super) fn contested(model: &Model, pick: u8) -> Option<PaymentId> {
     Some(model.row_of(recovery.payment))
 }
 
-/// Usually of a recovery that stands. Otherwise of one that does not, of another refund, of a payment, or of nothing.
+/// Usually of a recovery that stands. Otherwise of one that does not, of another refund, of a payment, or of
+/// nothing.
 pub(super) fn withdrawal(model: &Model, plan: &RequestPlan) -> (Caller, Call) {
     let [kind_pick, subject_pick, _, _, caller_pick, file_pick, ..] = plan.picks;
     let refunds = model.refunds.iter().rev().filter(|(_, refund)| match kind_pick {

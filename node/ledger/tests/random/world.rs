@@ -13,13 +13,13 @@ use ledger::{
     Area, Call, Caller, Fen, FileNumber, Institution, MedType, Person, Position, Province, RelationId, Stamp,
 };
 
-/// The areas. All but the last two are registered in the prelude. One of those two is in no known
-/// province.
+/// The areas. All but the last two are registered in the prelude. One of those two is in no known province.
 pub const AREAS: [u32; 10] = [320500, 320700, 340100, 340200, 410100, 410300, 370100, 370200, 370300, 420100];
 /// The numbers of areas that are registered and opened in the prelude.
 const REGISTERED_AREAS: u8 = 8;
 const OPENED_AREAS: u8 = 6;
-/// The codes of the institutions, with the numbers of their areas. The last one is not designated in the prelude.
+/// The codes of the institutions, with the numbers of their areas. The last one is not designated in the
+/// prelude.
 pub const INSTITUTIONS: [(&str, u8); 7] = [
     ("H32050000001", 0),
     ("P32070000002", 1),

@@ -25,7 +25,8 @@ pub struct Catalogue {
 #[derive(Serialize, Deserialize)]
 pub struct Log {
     pub name: String,
-    /// Each entry with the first bytes of the digest after it. Digests are chained, so a difference shows in all later ones.
+    /// Each entry with the first bytes of the digest after it. Digests are chained, so a difference shows in
+    /// all later ones.
     pub entries: Vec<(Entry, [u8; 4])>,
 }
 
@@ -64,7 +65,8 @@ impl History {
 }
 
 impl Log {
-    /// Applies the log of a version, and shows each entry with the state after it. Fails at the first difference.
+    /// Applies the log of a version, and shows each entry with the state after it. Fails at the first
+    /// difference.
     pub fn replay(
         &self,
         version: &str,

@@ -1,7 +1,8 @@
-//! Replays the history that each release has recorded with its own code. Every answer and every digest must be the same,
-//! because nodes of two versions apply one log during an upgrade.
+//! Replays the history that each release has recorded with its own code. Every answer and every digest must
+//! be the same, because nodes of two versions apply one log during an upgrade.
 //!
-//! `scripts/record-history.sh` records a release. A recorded history never changes: if it fails, correct the contract.
+//! `scripts/record-history.sh` records a release. A recorded history never changes: if it fails, correct the
+//! contract.
 
 mod cases;
 mod history;

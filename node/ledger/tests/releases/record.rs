@@ -1,4 +1,5 @@
-//! Makes a compact history from all that a release's tests have applied. `scripts/record-history.sh` runs this.
+//! Makes a compact history from all that a release's tests have applied. `scripts/record-history.sh` runs
+//! this.
 
 use super::cases::{Case, cases_of};
 use super::history::{Entry, History, Log};

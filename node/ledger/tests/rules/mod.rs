@@ -1,8 +1,8 @@
 //! Checks the rule book, which is written by hand in English and Chinese.
 //!
-//! A rule is an item of the form ``* **Title** (`refund-order`). Text``. A script cites the rules that it tests in its
-//! first line, as in `# [refund-order, refund-month] A sentence.` A comment cites one by the word "rule" and the id in
-//! backticks, as in "rule `refund-order`".
+//! A rule is an item of the form ``* **Title** (`refund-order`). Text``. A script cites the rules that it
+//! tests in its first line, as in `# [refund-order, refund-month] A sentence.` A comment cites one by the
+//! word "rule" and the id in backticks, as in "rule `refund-order`".
 
 mod insurer;
 mod rights;
@@ -49,7 +49,8 @@ fn cited_by_script(path: &Path) -> Vec<String> {
     ids.split(", ").map(str::to_owned).collect()
 }
 
-/// The ids that the comments of a Rust file cite. A citation may list several, and may continue on the next line.
+/// The ids that the comments of a Rust file cite. A citation may list several, and may continue on the next
+/// line.
 fn cited_by_comments(path: &Path) -> Vec<String> {
     let text = read(path);
     let comments = text.lines().filter_map(|line| line.split_once("//").map(|(_code, comment)| comment));

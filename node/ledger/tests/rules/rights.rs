@@ -1,5 +1,5 @@
-//! The table of rights in the rule book. It is found by sending every verb as every kind of caller, to a ledger in
-//! which all records exist.
+//! The table of rights in the rule book. It is found by sending every verb as every kind of caller, to a
+//! ledger in which all records exist.
 
 use super::{in_workspace, read};
 use crate::stage::{Stage, read::kebab_case};

@@ -40,8 +40,8 @@
 //! quietly COMMAND ...        the command, without refusal and without output
 //! ```
 //!
-//! All other commands are requests to the ledger: `set-retired person=anna retired=yes`. `read.rs` reads them by the
-//! names of their fields, and finds the usual caller. Each of them has these arguments, too:
+//! All other commands are requests to the ledger: `set-retired person=anna retired=yes`. `read.rs` reads them
+//! by the names of their fields, and finds the usual caller. Each of them has these arguments, too:
 //!
 //! ```text
 //! by=NAME                    the caller, if not the usual one
@@ -315,8 +315,7 @@ impl Stage {
         id
     }
 
-    /// A caller: `national`, `node`, `auditor`, a province's code, an area, an institution, or
-    /// else a person.
+    /// A caller: `national`, `node`, `auditor`, a province's code, an area, an institution, or else a person.
     fn parse_caller(&self, name: &str) -> Result<Caller> {
         if let Ok(code) = name.parse() {
             return Ok(Caller::Province(ledger::Province::new(code).ok_or("no such province")?));

@@ -107,8 +107,7 @@ pub fn minute(text: &str) -> Result<u16> {
         .ok_or_else(|| format!("`{text}` is no time of the day"))
 }
 
-/// Parses a date and time in +08:00. It counts the days one by one, to be independent of the
-/// ledger.
+/// Parses a date and time in +08:00. It counts the days one by one, to be independent of the ledger.
 pub fn parse_moment(date: &str, time: &str) -> Result<Stamp> {
     let parts: Vec<u64> =
         date.split('-').chain(time.split(':')).map(|part| part.parse().unwrap_or(u64::MAX)).collect();

@@ -1,5 +1,5 @@
-//! Reads a verb from the words of a command. The command has the name of the verb, and its arguments those of the
-//! fields: `set-retired person=anna retired=yes`.
+//! Reads a verb from the words of a command. The command has the name of the verb, and its arguments those of
+//! the fields: `set-retired person=anna retired=yes`.
 
 use super::Stage;
 use super::fields::{self, Result, Source, error};
@@ -52,7 +52,8 @@ pub fn read<'b>(
     Ok((default_caller(stage, parties, &call), call))
 }
 
-/// The first caller that may send the request: a party that its fields name, or else one of a few usual callers.
+/// The first caller that may send the request: a party that its fields name, or else one of a few usual
+/// callers.
 fn default_caller(stage: &mut Stage, parties: Vec<Caller>, call: &Call) -> Caller {
     let agencies = ["suzhou", "32", "hospital"].map(|name| stage.parse_caller(name).expect("a caller"));
     let nobody = Caller::Person(person("nobody"));

@@ -1,5 +1,4 @@
-//! Describes the results of queries: the report, a day's reconciliation, and a month's positions
-//! and funds.
+//! Describes the results of queries: the report, a day's reconciliation, and a month's positions and funds.
 
 use super::Stage;
 use super::names::{Result, area, day, institution, month, person, province};

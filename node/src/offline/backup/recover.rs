@@ -4,8 +4,8 @@
 //! committed may have been acknowledged. A part or an entry that is damaged in one directory is taken from
 //! another. The new journal has every entry that one of the old journals has intact.
 //!
-//! The exception is an entry whose rule panics. A node that stops there has answered nothing from that entry on, so the
-//! new cluster can begin before it.
+//! The exception is an entry whose rule panics. A node that stops there has answered nothing from that entry
+//! on, so the new cluster can begin before it.
 
 use super::{Founder, NewCluster, PROGRAM_VERSION, Restore, bootstrap, clear};
 use crate::offline::data_dir::DataDir;
@@ -37,7 +37,8 @@ pub struct RecoveryReport {
     pub committed: u64,
     /// The nodes whose logs end in damage, or are missing. They may have had later entries.
     pub truncated: Vec<NodeId>,
-    /// The entries that no journal has. The state has their effects, but feeds, receipts and exports lack them.
+    /// The entries that no journal has. The state has their effects, but feeds, receipts and exports lack
+    /// them.
     pub history_gaps: Vec<Gap>,
 }
 

@@ -1,9 +1,9 @@
 //! Clock skew: compares this node's clock with those of the voters, and stamps entries.
 //!
 //! The median of the voters' clocks is the right time. A node whose own clock is skewed by more than
-//! [`MAX_CLOCK_SKEW`] stamps no entries, and hands the lead to a voter that has caught up and has a right clock.
-//! Followers refuse an entry whose timestamp is far ahead of the median (see `validation`). So one wrong clock
-//! moves ledger time only within these limits.
+//! [`MAX_CLOCK_SKEW`] stamps no entries, and hands the lead to a voter that has caught up and has a right
+//! clock. Followers refuse an entry whose timestamp is far ahead of the median (see `validation`). So one
+//! wrong clock moves ledger time only within these limits.
 //!
 //! All offsets and skews are positive for a clock that is ahead.
 

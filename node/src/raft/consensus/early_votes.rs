@@ -1,8 +1,9 @@
 //! Lets the voters sync their votes while the candidate still syncs its own.
 //!
-//! openraft asks for votes only after the candidate's vote is durable, so an election on slow disks would wait for the
-//! syncs twice. This task sends the same request earlier, and ignores the responses. When openraft asks, the voters
-//! answer at once. That is safe, because only those later responses count, and a voter may always move on to a higher vote.
+//! openraft asks for votes only after the candidate's vote is durable, so an election on slow disks would
+//! wait for the syncs twice. This task sends the same request earlier, and ignores the responses. When
+//! openraft asks, the voters answer at once. That is safe, because only those later responses count, and a
+//! voter may always move on to a higher vote.
 
 use super::Consensus;
 use crate::raft::message::VoteRequestBody;

@@ -1,16 +1,16 @@
 //! Leader election: the election timer, pre-votes, and the backoff between elections.
 //!
-//! A voter refuses other candidates for the time of a *lease* after each message of its leader. openraft's own
-//! timer waits for the lease and then for a whole election timeout, although the leader stops serving when the
-//! lease ends. That timer is off. This task asks for pre-votes at the end of the lease, and ends the lease at
-//! once if the leader's process has ended.
+//! A voter refuses other candidates for the time of a *lease* after each message of its leader. openraft's
+//! own timer waits for the lease and then for a whole election timeout, although the leader stops serving
+//! when the lease ends. That timer is off. This task asks for pre-votes at the end of the lease, and ends the
+//! lease at once if the leader's process has ended.
 //!
 //! This is safe, because no read relies on the lease (see `read_index`), and a pre-vote changes nothing. The
 //! term grows only after a majority of the voters has lost the leader.
 //!
-//! A new election ends the one in progress. If each were ended before its votes are on disk, nobody would ever
-//! be elected. The time for an election therefore follows from the node's own sync time, and doubles after each
-//! failed one. The wait ends early if the election is known to have failed.
+//! A new election ends the one in progress. If each were ended before its votes are on disk, nobody would
+//! ever be elected. The time for an election therefore follows from the node's own sync time, and doubles
+//! after each failed one. The wait ends early if the election is known to have failed.
 
 use super::{Consensus, MAX_SYNC_TIME};
 use crate::raft::network::VOTE_TIMEOUT;
@@ -125,8 +125,8 @@ impl Consensus {
 
     /// The time after its last vote in which this node starts no other election.
     ///
-    /// `elections` counts those since the node last had a leader, including the present one. It is 0 if the vote
-    /// is from before the node's start, and such an election is not worth waiting for.
+    /// `elections` counts those since the node last had a leader, including the present one. It is 0 if the
+    /// vote is from before the node's start, and such an election is not worth waiting for.
     fn election_duration(&self, elections: u32) -> Duration {
         let Some(failed) = elections.checked_sub(1) else { return Duration::ZERO };
         // At worst, the candidate syncs its own vote, and then the voters sync theirs.
@@ -139,8 +139,8 @@ impl Consensus {
         ELECTION_MESSAGE_TIME.min(self.election_timeout / 2)
     }
 
-    /// Returns when the candidate of this vote cannot win any more. If it is this node, no vote request is still
-    /// open. If it is another node, that node is down.
+    /// Returns when the candidate of this vote cannot win any more. If it is this node, no vote request is
+    /// still open. If it is another node, that node is down.
     async fn wait_for_failed_election(&self, vote: VoteBytes) {
         loop {
             sleep(self.message_time()).await;
@@ -170,14 +170,14 @@ impl Consensus {
 
     /// Ends the leader's lease on this node, if the node's vote is still the same.
     async fn end_lease(&self, vote: VoteBytes) {
-        // openraft drops the lease of a leader that transfers leadership. This request names that leader as its
-        // own successor, so nothing else happens.
+        // openraft drops the lease of a leader that transfers leadership. This request names that leader as
+        // its own successor, so nothing else happens.
         let request = TransferLeaderRequest::new(vote.into(), vote.node, None);
         self.raft.handle_transfer_leader(request).await.ok();
     }
 
-    /// True if elections are allowed, and this node does not lead. The check for learners is left to openraft,
-    /// because a demoted voter may still have to campaign until its demotion is committed.
+    /// True if elections are allowed, and this node does not lead. The check for learners is left to
+    /// openraft, because a demoted voter may still have to campaign until its demotion is committed.
     fn may_campaign(&self) -> bool {
         *self.elections_allowed.borrow() && !self.raft.is_leader()
     }
@@ -187,8 +187,8 @@ impl Consensus {
         metrics.borrow_watched().membership_config.voter_ids().any(|voter| voter == self.node)
     }
 
-    /// True if calls to the leader or candidate of this vote fail at once, or if it has moved on to a later term.
-    /// A timeout proves nothing, because the node may only be slow.
+    /// True if calls to the leader or candidate of this vote fail at once, or if it has moved on to a later
+    /// term. A timeout proves nothing, because the node may only be slow.
     async fn is_down(&self, vote: VoteBytes) -> bool {
         if vote.node == self.node || !self.is_voter() || !self.may_campaign() {
             return false;

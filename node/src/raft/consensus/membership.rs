@@ -1,7 +1,7 @@
 //! Membership changes and leadership transfer.
 //!
-//! A node joins as a learner, is promoted to a voter, and is demoted again before it is removed. Each change takes
-//! the [`RaftStatus`] that its caller has checked, and fails if the membership has changed since.
+//! A node joins as a learner, is promoted to a voter, and is demoted again before it is removed. Each change
+//! takes the [`RaftStatus`] that its caller has checked, and fails if the membership has changed since.
 
 use super::{Consensus, RaftStatus};
 use crate::raft::types::{InvalidData, Member, MembershipRecord, NodeId, TypeConfig, from_raft_log_id};
@@ -81,8 +81,8 @@ impl Consensus {
         self.change_membership(ChangeMembers::SetNodes(members), observed).await
     }
 
-    /// Makes these members the voters, and all others learners. With the voters of `observed`, it finishes a change
-    /// that was interrupted.
+    /// Makes these members the voters, and all others learners. With the voters of `observed`, it finishes a
+    /// change that was interrupted.
     pub async fn set_voters(&self, voters: BTreeSet<NodeId>, observed: &RaftStatus) -> Result<u64, String> {
         self.change_membership(ChangeMembers::ReplaceAllVoters(voters), observed).await
     }
@@ -108,7 +108,8 @@ impl Consensus {
         change: ChangeMembers<NodeId, Member>,
         observed: &RaftStatus,
     ) -> Result<u64, String> {
-        // A new leader may change nothing until it has committed an entry of its own. If that takes long, openraft refuses.
+        // A new leader may change nothing until it has committed an entry of its own. If that takes long,
+        // openraft refuses.
         let established = async {
             while self.state.applied().log.is_none_or(|last| last.term < observed.term) {
                 tokio::time::sleep(ESTABLISHED_POLL_INTERVAL).await;

@@ -20,7 +20,8 @@ impl Consensus {
     ) -> Result<(), InvalidData> {
         let applied = self.raft.metrics().borrow_watched().last_applied;
         let Some(applied) = applied.as_ref().map(types::from_raft_log_id) else { return Ok(()) };
-        // A deposed leader may lack committed entries. The log's vote is read last, and is never behind what was applied.
+        // A deposed leader may lack committed entries. The log's vote is read last, and is never behind what
+        // was applied.
         let own = self.log.promise();
         let leader = VoteBytes::from(&request.vote);
         if (leader.term, leader.node) < (own.term, own.node) {

@@ -107,7 +107,8 @@ impl Consensus {
             // pending vote is about to decide.
             return Err(Status::unavailable("this node is voting in an election"));
         }
-        // The message does not say which leader has handed over. Any lease may end for it, because no read relies on one.
+        // The message does not say which leader has handed over. Any lease may end for it, because no read
+        // relies on one.
         let leadership_transfer_from = if decoded.transfer {
             Some(self.raft.with_raft_state(|state| *state.vote_ref()).await.map_err(stopped)?)
         } else {
@@ -125,7 +126,8 @@ impl Consensus {
         Ok(codec::encode(&VoteResponseBody::from(response.map_err(stopped)?)))
     }
 
-    /// Handles a leadership transfer. The leader's lease ends on this node, which campaigns if it is the successor.
+    /// Handles a leadership transfer. The leader's lease ends on this node, which campaigns if it is the
+    /// successor.
     pub async fn on_transfer_leader(&self, body: &[u8]) -> Result<Vec<u8>, Status> {
         const WHAT: &str = "a leader transfer";
         let decoded: TransferLeaderBody = types::decode(WHAT, body)?;

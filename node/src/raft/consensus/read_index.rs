@@ -41,7 +41,8 @@ impl Consensus {
         Ok(linearizer.read_log_id().index())
     }
 
-    /// On the leader: returns the read index for a follower, and sends it the entries that it must apply for that.
+    /// On the leader: returns the read index for a follower, and sends it the entries that it must apply for
+    /// that.
     pub(crate) async fn read_index_for(&self, follower: NodeId) -> Result<u64, NotLeader> {
         self.pool.paces.hurry(follower);
         self.read_index().await.inspect(|_| self.pool.paces.hurry(follower))

@@ -1,7 +1,7 @@
 //! Scrubs the Raft log of a running node, and repairs it by purging a damaged file.
 //!
-//! The node has applied the file's entries, or has them in memory. So it closes the file, takes a snapshot that
-//! covers it, and purges it like any old one. `log::salvage` repairs the log of a node that is starting.
+//! The node has applied the file's entries, or has them in memory. So it closes the file, takes a snapshot
+//! that covers it, and purges it like any old one. `log::salvage` repairs the log of a node that is starting.
 
 use super::Consensus;
 use crate::raft::log::WITHOUT_SYNC;

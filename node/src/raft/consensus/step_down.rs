@@ -1,9 +1,9 @@
 //! Step-down: makes a leader step down if it is stalled or unreachable, although its heartbeats go on.
 //!
-//! The leader judges its own progress, whatever the cause is: a disk that hangs, a stuck thread, a firewall. It
-//! transfers leadership if it applies nothing while another voter has applied more, or if a majority of the voters
-//! does not call it while one of them could lead. Neither happens under full load or on a slow link. Nothing here
-//! reads the state, whose lock may be stuck, too.
+//! The leader judges its own progress, whatever the cause is: a disk that hangs, a stuck thread, a firewall.
+//! It transfers leadership if it applies nothing while another voter has applied more, or if a majority of
+//! the voters does not call it while one of them could lead. Neither happens under full load or on a slow
+//! link. Nothing here reads the state, whose lock may be stuck, too.
 //!
 //! A leader also steps down if its clock is skewed (`clocks`), and when the node stops (`crate::server`).
 
@@ -15,7 +15,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// The shortest time without progress after which a leader steps down. The largest entries take over a second.
+/// The shortest time without progress after which a leader steps down. The largest entries take over a
+/// second.
 const STALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The number of syncs for which a checkpoint keeps the journal busy. Their time is added to the stall
 /// timeout.

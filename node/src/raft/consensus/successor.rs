@@ -1,4 +1,5 @@
-//! Chooses the successor of a leader that gives up the lead, for whatever reason, and transfers leadership to it.
+//! Chooses the successor of a leader that gives up the lead, for whatever reason, and transfers leadership to
+//! it.
 //!
 //! The leader asks each candidate at that moment. A voter that cannot lead would only hand the lead back.
 

@@ -1,10 +1,11 @@
 //! The vote floor: restricts the vote of a node whose data directory is a copy, until it has caught up.
 //!
-//! The copy may lack votes and log entries that the node has acknowledged. With its vote, a leader could be elected
-//! that never saw a committed payment. But a quorum has acknowledged each committed entry. The node therefore asks the
-//! other voters for their votes and logs, until the responses intersect every quorum (see `memberships`). The end of the most advanced
-//! log is the *floor*. Until its own log has reached the floor, the node does not campaign, and votes only for
-//! candidates whose log has reached it. A leader that was elected without this node's vote always has.
+//! The copy may lack votes and log entries that the node has acknowledged. With its vote, a leader could be
+//! elected that never saw a committed payment. But a quorum has acknowledged each committed entry. The node
+//! therefore asks the other voters for their votes and logs, until the responses intersect every quorum (see
+//! `memberships`). The end of the most advanced log is the *floor*. Until its own log has reached the floor,
+//! the node does not campaign, and votes only for candidates whose log has reached it. A leader that was
+//! elected without this node's vote always has.
 
 use super::Consensus;
 use crate::raft::memberships::Memberships;

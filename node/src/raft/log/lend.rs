@@ -76,7 +76,8 @@ impl Salvage {
         pb::GetEntriesResponse { header: None, runs, purged: self.purged.map(position) }
     }
 
-    /// Describes the end of the log. `applied_membership` is the encoded membership of the state, if that is open.
+    /// Describes the end of the log. `applied_membership` is the encoded membership of the state, if that is
+    /// open.
     pub fn describe(&self, applied_membership: &[u8]) -> pb::DescribeLogResponse {
         let (membership, history) = self.memberships_with(applied_membership).encode();
         pb::DescribeLogResponse {

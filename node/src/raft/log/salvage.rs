@@ -280,7 +280,8 @@ impl Salvage {
         }
     }
 
-    /// True if some bytes are neither a record nor a torn write, or if synced records are missing at either end.
+    /// True if some bytes are neither a record nor a torn write, or if synced records are missing at either
+    /// end.
     pub fn is_damaged(&self) -> bool {
         !self.earlier.is_empty() || self.is_cut_short() || self.lacks_beginning()
     }
@@ -334,9 +335,9 @@ impl Salvage {
 
     /// Finds the entry that the most advanced of these logs has, or had, at an index.
     ///
-    /// It may come from any of the logs, if it is certain to be the same entry. That is so if it is committed, or if
-    /// its leader also wrote the next readable entry of the most advanced log: a leader writes only one entry at
-    /// each index.
+    /// It may come from any of the logs, if it is certain to be the same entry. That is so if it is
+    /// committed, or if its leader also wrote the next readable entry of the most advanced log: a leader
+    /// writes only one entry at each index.
     pub fn entry_of<'a>(logs: &[&'a Salvage], index: u64) -> Option<&'a EntryLocation> {
         let most_advanced = logs.iter().max_by_key(|log| log.last())?;
         let newest = most_advanced.runs().rfind(|run| run.last().is_some())?;
@@ -487,8 +488,8 @@ pub fn repair_vote_copy(dir: &Path) -> Result<Option<Fault>, Fault> {
     Ok(Some(damage))
 }
 
-/// Replaces the log by the staged one if that is complete, and removes the staging folder. The log may be on a disk of
-/// its own, so the files are copied. After a crash, the next start does this again.
+/// Replaces the log by the staged one if that is complete, and removes the staging folder. The log may be on
+/// a disk of its own, so the files are copied. After a crash, the next start does this again.
 pub fn finish_rewrite(dir: &Path) -> Result<(), Fault> {
     let staging = dir.with_file_name(STAGING_DIR);
     if staging.join(COMPLETE_MARKER).exists() {

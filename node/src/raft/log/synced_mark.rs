@@ -59,7 +59,8 @@ impl SyncedMark {
     }
 }
 
-/// True if a log with this vote and end has lost a synced entry. Under a later vote, the entry may have been truncated.
+/// True if a log with this vote and end has lost a synced entry. Under a later vote, the entry may have been
+/// truncated.
 pub(super) fn has_lost_synced_entry(log: Promise, synced: LogId) -> bool {
     log < Promise { term: synced.term, node: synced.node, last: Some(synced) }
 }

@@ -29,7 +29,8 @@ impl VoteCopy {
         VoteCopy { path: log.with_file_name("VOTE"), written: Arc::default() }
     }
 
-    /// Updates the copy from the log's vote. Fails if the copy is newer, because the log has then lost its end.
+    /// Updates the copy from the log's vote. Fails if the copy is newer, because the log has then lost its
+    /// end.
     pub(super) fn reconcile(&self, log: &Path, in_log: Option<VoteBytes>) -> Result<(), Fault> {
         let in_copy = self.read()?;
         // None is less than any vote.

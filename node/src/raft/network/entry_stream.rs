@@ -25,7 +25,8 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Streaming;
 
-/// The longest time that a message with only a commit index waits for the next entry, which carries that index, too.
+/// The longest time that a message with only a commit index waits for the next entry, which carries that
+/// index, too.
 const COMMIT_DELAY: Duration = Duration::from_millis(1);
 
 /// Drops messages that have only a commit index if an entry follows at once. Otherwise, the followers
@@ -50,8 +51,8 @@ fn coalesce_commits(
     })
 }
 
-/// Encodes append requests as messages that fit into the window. The entries of a large request are sent in several
-/// messages, and openraft counts the response to each.
+/// Encodes append requests as messages that fit into the window. The entries of a large request are sent in
+/// several messages, and openraft counts the response to each.
 pub(super) fn encode_requests<S>(
     first: AppendEntriesRequest<TypeConfig>,
     input: S,
@@ -114,7 +115,8 @@ impl StreamEncoder {
     }
 
     /// True if the stream has only one request. That is a probe, with which openraft looks for the end of a
-    /// follower's log. The response to its first entries is enough for that, and openraft sends the others again.
+    /// follower's log. The response to its first entries is enough for that, and openraft sends the others
+    /// again.
     fn has_one_request(&mut self) -> bool {
         match self.input.next().now_or_never() {
             Some(None) => true,
@@ -141,8 +143,9 @@ fn entries_that_fit(entries: &[Entry], max_bytes: usize) -> usize {
 
 /// Passes the messages of a stream to its connection.
 ///
-/// The connection must not own the stream. A stuck connection takes no message, so none would ever time out. It would
-/// also keep openraft's requests after the stream has ended, and they hold a lock that the next stream needs.
+/// The connection must not own the stream. A stuck connection takes no message, so none would ever time out.
+/// It would also keep openraft's requests after the stream has ended, and they hold a lock that the next
+/// stream needs.
 pub(super) struct SendPump(Fuse<BoxFuture<'static, ()>>);
 
 impl SendPump {
@@ -197,7 +200,8 @@ struct OpenStream {
 }
 
 impl OpenStream {
-    /// Returns the next response, or none at the end of the stream. Fails if a message is not acknowledged in time.
+    /// Returns the next response, or none at the end of the stream. Fails if a message is not acknowledged in
+    /// time.
     async fn next_response(&mut self, term: u64) -> Option<Result<AppendResponseBody, RpcError>> {
         let OpenStream { pump, responses, window } = self;
         let response = pump.drive_while(async {

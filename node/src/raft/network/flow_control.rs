@@ -1,8 +1,8 @@
 //! Flow control for log replication: a send window that adapts to the bandwidth of the link to a follower.
 //!
-//! A link of 1 Mbit/s needs eight seconds for a megabyte. If so much were sent at once, no acknowledgement would
-//! come in time, and heartbeats would wait behind it. The leader therefore limits the bytes in flight to what the
-//! link has lately acknowledged within [`TARGET_LATENCY`].
+//! A link of 1 Mbit/s needs eight seconds for a megabyte. If so much were sent at once, no acknowledgement
+//! would come in time, and heartbeats would wait behind it. The leader therefore limits the bytes in flight
+//! to what the link has lately acknowledged within [`TARGET_LATENCY`].
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -14,7 +14,8 @@ use tokio::time::Instant;
 const TARGET_LATENCY: Duration = Duration::from_millis(500);
 /// The timeout for the acknowledgement of messages that fit into the window.
 const ACK_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest wait of an entry for a follower's disk, in sync times: the sync before its own, a pause, and its own.
+/// The longest wait of an entry for a follower's disk, in sync times: the sync before its own, a pause, and
+/// its own.
 const SYNCS_PER_ACK: f64 = 2.2;
 const INITIAL_WINDOW_BYTES: usize = 256 << 10;
 const MIN_WINDOW_BYTES: usize = 8 << 10;
@@ -61,7 +62,8 @@ impl WindowState {
     fn deadline(&self) -> Option<Instant> {
         let oldest = self.in_flight.front()?;
         let since = self.last_ack.map_or(oldest.sent_at, |last_ack| last_ack.max(oldest.sent_at));
-        // A single log entry can be larger than the window, and gets one timeout for each window that it fills.
+        // A single log entry can be larger than the window, and gets one timeout for each window that it
+        // fills.
         let windows = oldest.bytes_in_flight.div_ceil(self.size) as u32;
         Some(since + ACK_TIMEOUT * windows)
     }
@@ -85,7 +87,8 @@ impl SendWindow {
         self.0.send_modify(|state| state.in_flight.clear());
     }
 
-    /// Waits until the window has capacity for a message, and counts it as sent. One message may always be in flight.
+    /// Waits until the window has capacity for a message, and counts it as sent. One message may always be in
+    /// flight.
     pub async fn reserve(&self, bytes: usize) {
         let mut changes = self.0.subscribe();
         while !changes.borrow_and_update().has_capacity(bytes) {
@@ -98,13 +101,14 @@ impl SendWindow {
         });
     }
 
-    /// Counts the end of a stream as a message in flight, which times out unless the follower ends the stream, too.
+    /// Counts the end of a stream as a message in flight, which times out unless the follower ends the
+    /// stream, too.
     pub async fn reserve_end(self: Arc<Self>) {
         self.reserve(1).await;
     }
 
-    /// Counts the oldest message as acknowledged, and adapts the window to its latency. The wait for the follower's disk,
-    /// whose syncs take `sync_time`, says nothing about the link, and does not count.
+    /// Counts the oldest message as acknowledged, and adapts the window to its latency. The wait for the
+    /// follower's disk, whose syncs take `sync_time`, says nothing about the link, and does not count.
     pub fn acknowledge(&self, sync_time: Duration) {
         self.0.send_modify(|state| {
             let Some(message) = state.in_flight.pop_front() else { return };
@@ -117,13 +121,15 @@ impl SendWindow {
             state.size = if scale < 1.0 {
                 estimate.min(state.size).max(MIN_WINDOW_BYTES)
             } else {
-                // A few bytes say little about a fast link, so a timely acknowledgement never shrinks the window.
+                // A few bytes say little about a fast link, so a timely acknowledgement never shrinks the
+                // window.
                 estimate.clamp(state.size, (state.size * 2).min(MAX_WINDOW_BYTES))
             };
         });
     }
 
-    /// Returns when an acknowledgement is overdue, and shrinks the window. It never returns while nothing is in flight.
+    /// Returns when an acknowledgement is overdue, and shrinks the window. It never returns while nothing is
+    /// in flight.
     pub async fn ack_timeout(&self) -> AckTimeout {
         loop {
             let deadline = self.0.borrow().deadline();
@@ -141,8 +147,8 @@ impl SendWindow {
 mod tests {
     use super::*;
 
-    /// Sends this many bytes over a link that carries `rate` bytes a second. Returns the longest latency in the
-    /// second half, when the window has adapted.
+    /// Sends this many bytes over a link that carries `rate` bytes a second. Returns the longest latency in
+    /// the second half, when the window has adapted.
     async fn slowest_ack(rate: f64, mut remaining: usize) -> Duration {
         let window = SendWindow::default();
         let mut slowest = Duration::ZERO;

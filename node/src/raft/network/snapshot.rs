@@ -118,8 +118,8 @@ impl PeerNetwork {
     }
 }
 
-/// Reads the file from the offset in `next` to its end, and passes it on in chunks. `next` has all fields that do
-/// not depend on the chunk.
+/// Reads the file from the offset in `next` to its end, and passes it on in chunks. `next` has all fields
+/// that do not depend on the chunk.
 async fn send_chunks(
     outgoing: &Arc<OutgoingSnapshot>,
     mut next: InstallSnapshotRequest,

@@ -1,8 +1,8 @@
 //! Health of the connections to other nodes.
 //!
 //! A connection can hang for ever without breaking, or misread every message after its HTTP/2 header tables
-//! were damaged. So each connection watches the calls on it. It is replaced after [`RESPONSE_TIMEOUT`] without a
-//! successful response, or after a status that a valid request never gets.
+//! were damaged. So each connection watches the calls on it. It is replaced after [`RESPONSE_TIMEOUT`]
+//! without a successful response, or after a status that a valid request never gets.
 
 use bytes::Bytes;
 use http_body::Frame;

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-/// The open calls of one kind. Each of them holds a reference, so the reference count is their number plus one.
+/// The open calls of one kind. Each of them holds a reference, so the reference count is their number plus
+/// one.
 #[derive(Debug, Default)]
 pub(in crate::raft) struct OpenCalls(Arc<()>);
 

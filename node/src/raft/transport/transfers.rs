@@ -1,7 +1,7 @@
 //! Pins the snapshots and log entries that peers are receiving, so that log compaction keeps them.
 //!
-//! A snapshot transfer may take a day on a slow link. The snapshot therefore stays current until it has arrived, and
-//! the log keeps the entries that its receiver needs next. The pin of an idle receiver expires.
+//! A snapshot transfer may take a day on a slow link. The snapshot therefore stays current until it has
+//! arrived, and the log keeps the entries that its receiver needs next. The pin of an idle receiver expires.
 
 use crate::raft::types::NodeId;
 use host::fault::Fault;

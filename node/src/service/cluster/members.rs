@@ -20,10 +20,10 @@ use tokio::time::Instant;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Status};
 
-/// The timeout of a leadership transfer. It includes an election, in case the chosen node
-/// does not take over.
+/// The timeout of a leadership transfer. It includes an election, in case the chosen node does not take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
-/// The timeout for a node to join. It syncs the cluster's id twice before it answers, and its disk may be slow.
+/// The timeout for a node to join. It syncs the cluster's id twice before it answers, and its disk may be
+/// slow.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The time for which a call waits for a new learner. After that, the cluster's status shows
@@ -172,8 +172,9 @@ impl ClusterService {
         Ok(Member { instance, ..member })
     }
 
-    /// Contacts a node at its address for other nodes. If it has no cluster yet, it joins this one, and
-    /// gets its revocation lists. Its program must know the active rule level, or it would stop at its first snapshot.
+    /// Contacts a node at its address for other nodes. If it has no cluster yet, it joins this one, and gets
+    /// its revocation lists. Its program must know the active rule level, or it would stop at its first
+    /// snapshot.
     pub(super) async fn join_peer(&self, node: NodeId, member: &Member) -> Result<(), Status> {
         let absent = |reason: Status| {
             let message =

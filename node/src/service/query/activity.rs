@@ -153,8 +153,8 @@ impl QueryCall<'_> {
         }
     }
 
-    /// A payment, if the viewer may see it and it fits a filter. The filter compares only what the viewer sees, so
-    /// that a donor cannot find the whole amount by trying.
+    /// A payment, if the viewer may see it and it fits a filter. The filter compares only what the viewer
+    /// sees, so that a donor cannot find the whole amount by trying.
     fn matching_payment(
         &self,
         state: &State,

@@ -1,7 +1,7 @@
 //! The queries "who did this?" and "what has this certificate or clerk done?".
 //!
-//! The state has the senders, so they are known on every node and after a restore. The journal adds what was asked and
-//! answered, as far as this node has it.
+//! The state has the senders, so they are known on every node and after a restore. The journal adds what was
+//! asked and answered, as far as this node has it.
 
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field, not_found};

@@ -13,8 +13,8 @@ impl QueryCall<'_> {
         self.viewer.identity().gateway_provinces().next().is_some()
     }
 
-    /// Those of a person's last `limit` payments that went to the gateway's institutions. An unknown person has
-    /// none, and no further page is offered, so that the answer says nothing about other payments.
+    /// Those of a person's last `limit` payments that went to the gateway's institutions. An unknown person
+    /// has none, and no further page is offered, so that the answer says nothing about other payments.
     pub fn payments_for_gateway(
         &self,
         state: &State,

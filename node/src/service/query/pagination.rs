@@ -59,8 +59,7 @@ pub fn scan_page<R, P: Copy + Serialize, T>(
         let step = rows(after, wanted);
         let is_full = step.len() == wanted;
         for row in step {
-            // The page is full, or the call has examined enough rows. The rest belongs to the next
-            // page.
+            // The page is full, or the call has examined enough rows. The rest belongs to the next page.
             if found.len() == limit || scanned == MAX_SCANNED_ROWS {
                 return (found, make_token(filter, &after));
             }

@@ -163,7 +163,8 @@ impl QueryCall<'_> {
         Ok(checked.covers(pb::GetBillResponse { header, bill: Some(bill) }))
     }
 
-    /// Returns a payment if the viewer may know its reference and the number of its bill. Others must not find them by trying.
+    /// Returns a payment if the viewer may know its reference and the number of its bill. Others must not
+    /// find them by trying.
     fn check_invoice(&self, state: &State, payment: PaymentNo) -> Option<Checked<PaymentNo>> {
         self.viewer.check(state, payment).filter(|_| {
             match BillParties::of_payment(state, payment).disclosure(state, self.viewer) {

@@ -1,5 +1,4 @@
-//! Queries for the reconciliation of a day: a stream of payments and refunds that ends with the
-//! totals.
+//! Queries for the reconciliation of a day: a stream of payments and refunds that ends with the totals.
 
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::listener::Origin;

@@ -1,4 +1,5 @@
-//! Reads one page of the feed. Generated clients wait for the end of a response, so they cannot follow a stream.
+//! Reads one page of the feed. Generated clients wait for the end of a response, so they cannot follow a
+//! stream.
 
 use super::call::ResponseMessages;
 use super::response::respond;
@@ -9,7 +10,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
 
-/// The time after which a search through the entries of others ends with an empty page, which says how far it came.
+/// The time after which a search through the entries of others ends with an empty page, which says how far it
+/// came.
 const MAX_SEARCH: Duration = Duration::from_secs(1);
 
 /// Returns the next whole entries that have events, or an empty page.

@@ -5,7 +5,8 @@ use crate::trust::access::Access;
 use prost_reflect::MethodDescriptor;
 use serde_json::{Value, json};
 
-/// The groups of operations, with their descriptions. Generators make a class of each, so an operation has only one.
+/// The groups of operations, with their descriptions. Generators make a class of each, so an operation has
+/// only one.
 const TAGS: &[(&str, &str)] = &[
     (
         "Transactions",

@@ -60,7 +60,8 @@ impl Sources<'_> {
         Ok(self.fetch(Gap { first, ..range }, 1).await?.is_some())
     }
 
-    /// Fetches and verifies the first entries of a range. The node that has sent them is asked first the next time.
+    /// Fetches and verifies the first entries of a range. The node that has sent them is asked first the next
+    /// time.
     pub(super) async fn fetch(
         &mut self,
         mut range: Gap,

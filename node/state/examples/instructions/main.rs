@@ -66,13 +66,15 @@ fn payments(state: &State) -> Vec<Entry> {
     entries.map(entry).collect()
 }
 
-/// Runs one phase. Callgrind finds this function by its name, and counts all threads from its start to its end.
+/// Runs one phase. Callgrind finds this function by its name, and counts all threads from its start to its
+/// end.
 #[inline(never)]
 fn counted_phase(work: &mut dyn FnMut() -> Result<()>) -> Result<()> {
     std::hint::black_box(work())
 }
 
-/// The first payments read their records from disk, and the second ones find them in memory. A checkpoint stores both.
+/// The first payments read their records from disk, and the second ones find them in memory. A checkpoint
+/// stores both.
 fn pay(state: &State) -> Result<()> {
     for _ in 0..2 {
         let mut entries = payments(state);

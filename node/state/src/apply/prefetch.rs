@@ -26,8 +26,8 @@ impl State {
         self.inner.is_on_disk.load(Ordering::Relaxed)
     }
 
-    /// Brings the records into memory that a batch will probably need. It changes nothing, so the batch need not be
-    /// committed. Faults are left to [`State::apply`], which meets them again.
+    /// Brings the records into memory that a batch will probably need. It changes nothing, so the batch need
+    /// not be committed. Faults are left to [`State::apply`], which meets them again.
     pub async fn prefetch(&self, batch: &Batch) {
         let Ok((stamp, transactions)) = batch.content() else { return };
         for step in transactions.chunks(TRANSACTIONS_PER_STEP) {

@@ -31,7 +31,8 @@ pub struct SignedTransactions {
     pub senders: Senders,
 }
 
-/// The number of transactions for which memory may be allocated before they are decoded: a full batch of the API.
+/// The number of transactions for which memory may be allocated before they are decoded: a full batch of the
+/// API.
 const MAX_PREALLOCATED_TRANSACTIONS: usize = 8 << 10;
 
 /// Decodes the transactions of an entry. serde's default preallocates only a megabyte, so a full entry would

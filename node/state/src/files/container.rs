@@ -43,10 +43,11 @@ const READ_BUFFER_BYTES: usize = 64 << 10;
 /// The way in which a container is stored.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Layout {
-    /// The blocks are not compressed, so a value can be read at its offset. Checkpoints use this, and checksums are
-    /// enough for them.
+    /// The blocks are not compressed, so a value can be read at its offset. Checkpoints use this, and
+    /// checksums are enough for them.
     Seekable,
-    /// The blocks are compressed, and the footer has a hash of the whole file. Snapshots and backups use this.
+    /// The blocks are compressed, and the footer has a hash of the whole file. Snapshots and backups use
+    /// this.
     Archival,
 }
 
@@ -355,8 +356,8 @@ impl BlockReader {
 
 /// Decompresses bytes to this length. Bytes that have this length already are not compressed.
 ///
-/// The length may be damaged. Memory is therefore allocated only if the zstd frame names the same length, and is large
-/// enough to hold it.
+/// The length may be damaged. Memory is therefore allocated only if the zstd frame names the same length, and
+/// is large enough to hold it.
 pub(crate) fn decompress_block(stored: Vec<u8>, length: usize) -> Option<Vec<u8>> {
     /// The smallest block of a zstd frame: three bytes of header, and one of content.
     const MIN_ZSTD_BLOCK_BYTES: usize = 4;

@@ -1,7 +1,7 @@
 //! Decides which files of the journal are kept, and which gaps are worth filling.
 //!
-//! The newest files are kept, as many as fit into `keep_bytes`, whether they are segments or backfill files. The active
-//! segment is always kept, and does not count.
+//! The newest files are kept, as many as fit into `keep_bytes`, whether they are segments or backfill files.
+//! The active segment is always kept, and does not count.
 
 use super::segment::{Gap, JournalFiles, Segment};
 use std::cmp::Reverse;

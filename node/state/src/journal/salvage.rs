@@ -1,7 +1,7 @@
 //! Reads the journals of several stopped nodes as one, and changes none of them.
 //!
-//! Each entry comes from any file that has it intact. An index without a record is an entry without transactions if it
-//! lies between two intact records of a file, and in no gap of its journal.
+//! Each entry comes from any file that has it intact. An index without a record is an entry without
+//! transactions if it lies between two intact records of a file, and in no gap of its journal.
 
 use super::segment::backfill::BackfillFile;
 use super::segment::repair::derive_mark;

@@ -130,8 +130,8 @@ impl Segment {
     }
 }
 
-/// The end of a segment. The head of the next segment names it, so that a missing or truncated file is noticed. It is zero
-/// before the first segment.
+/// The end of a segment. The head of the next segment names it, so that a missing or truncated file is
+/// noticed. It is zero before the first segment.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct SegmentEnd {
     /// The first index of the segment.
@@ -292,7 +292,8 @@ struct ScanResult {
     damage: Option<&'static str>,
 }
 
-/// Reads and verifies the records of a segment between two offsets, up to the first damage. `visit` gets their indexes.
+/// Reads and verifies the records of a segment between two offsets, up to the first damage. `visit` gets
+/// their indexes.
 fn scan(path: &Path, from: u64, until: u64, visit: &mut dyn FnMut(u64)) -> Result<ScanResult, Fault> {
     let mut records = RecordReader::open(path, from, until)?;
     let mut scanned = ScanResult { last: 0, length: from, seek_points: Vec::new(), damage: None };
@@ -484,7 +485,8 @@ fn seek_offset(segment: &Segment, index: u64) -> Result<u64, Fault> {
 
     let scanned = scan(&segment.path, FIRST_RECORD_OFFSET, segment.length(), &mut |_| {})?;
     let offset = offset_in(&scanned.seek_points);
-    // The seek points of a damaged segment end at the damage. They are not cached, because it will be repaired.
+    // The seek points of a damaged segment end at the damage. They are not cached, because it will be
+    // repaired.
     if scanned.damage.is_none() {
         *cached = Some(scanned.seek_points);
     }

@@ -1,4 +1,5 @@
-//! Appends records to the journal, rotates and prunes its segments, and writes MARK. `journal.rs` shows the layout.
+//! Appends records to the journal, rotates and prunes its segments, and writes MARK. `journal.rs` shows the
+//! layout.
 
 use super::segment::{
     BUFFER_BYTES, FIRST_RECORD_OFFSET, Gap, JournalFiles, Mark, RawRecord, Segment, SegmentEnd, add_gap,

@@ -1,5 +1,5 @@
-//! Audits: reads the state back from the disk, compares it with memory, and checks the ledger's invariants. Entries are
-//! applied meanwhile.
+//! Audits: reads the state back from the disk, compares it with memory, and checks the ledger's invariants.
+//! Entries are applied meanwhile.
 
 use crate::poison::catch_panic;
 use crate::read::sheet::SpillingWorksheet;
@@ -35,8 +35,8 @@ fn content_hash(name: &[u8], bytes: &[u8]) -> u64 {
 impl State {
     /// Writes a checkpoint, verifies all its parts, and compares them with the records in memory.
     ///
-    /// `should_continue` is called after each part. If it returns false, the check ends without a result. Fails if the
-    /// disk cannot be read or written, or its content is damaged.
+    /// `should_continue` is called after each part. If it returns false, the check ends without a result.
+    /// Fails if the disk cannot be read or written, or its content is damaged.
     pub fn check_disk(&self, should_continue: &dyn Fn(usize) -> bool) -> Result<Option<DiskCheck>, Fault> {
         let inner = &self.inner;
         let mut writing = inner.writing.lock();
@@ -77,10 +77,11 @@ impl State {
         })
     }
 
-    /// Audits the ledger of a [`DiskCheck`]. Its records and its running totals may each take an eighth of the memory.
+    /// Audits the ledger of a [`DiskCheck`]. Its records and its running totals may each take an eighth of
+    /// the memory.
     ///
-    /// `should_continue` gets the number of records in each step. If it returns false, the audit ends without a result.
-    /// Fails if the disk cannot be read or written, or its content is damaged.
+    /// `should_continue` gets the number of records in each step. If it returns false, the audit ends without
+    /// a result. Fails if the disk cannot be read or written, or its content is damaged.
     pub fn audit(
         &self,
         ledger: &mut ledger::State,

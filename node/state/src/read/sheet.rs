@@ -31,8 +31,8 @@ pub(crate) struct SpillingWorksheet {
 }
 
 impl SpillingWorksheet {
-    /// Creates a sheet of `cells` cells that takes `memory` bytes at most. Fails if its file would take more than half of
-    /// the free space in the folder.
+    /// Creates a sheet of `cells` cells that takes `memory` bytes at most. Fails if its file would take more
+    /// than half of the free space in the folder.
     pub(crate) fn new(folder: &Path, cells: u64, memory: usize) -> Result<SpillingWorksheet, Fault> {
         let path = folder.join("audit.tmp");
         let needed = cells.div_ceil(CELLS_PER_SLOT as u64);

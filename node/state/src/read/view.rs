@@ -9,8 +9,8 @@ use std::sync::Arc;
 /// The memory for the records of a view. They are read in order, and each only once.
 const READ_VIEW_MEMORY_BYTES: usize = 32 << 20;
 
-/// The ledger as one checkpoint has it. Its records are read when they are needed, and the files of the checkpoint
-/// stay on the disk until it is dropped.
+/// The ledger as one checkpoint has it. Its records are read when they are needed, and the files of the
+/// checkpoint stay on the disk until it is dropped.
 pub struct ReadView {
     /// Its position.
     pub applied: Applied,

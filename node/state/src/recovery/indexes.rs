@@ -1,7 +1,7 @@
 //! Derives the indexes of a received snapshot from those of the state that it replaces.
 //!
-//! Only the keys of the parts that differ are changed. Building all keys takes minutes for 50 million persons, however
-//! little the node has missed.
+//! Only the keys of the parts that differ are changed. Building all keys takes minutes for 50 million
+//! persons, however little the node has missed.
 
 use super::index_build::has_keys;
 use super::load;
@@ -41,7 +41,8 @@ fn update_keys(
     manifest: &Manifest,
     steps: &Steps,
 ) -> Result<(), Fault> {
-    // Damage in the old state must not stop the node that is about to replace it, so each reader gets its own poison.
+    // Damage in the old state must not stop the node that is about to replace it, so each reader gets its own
+    // poison.
     let tables = |store: &Arc<Store>| {
         load::lazy_tables(&Arc::new(CheckpointReader::latest(store.clone(), Arc::default())))
     };

@@ -1,4 +1,5 @@
-//! Salvages a state that cannot be opened: assembles an intact snapshot from its remaining parts and those of other nodes.
+//! Salvages a state that cannot be opened: assembles an intact snapshot from its remaining parts and those of
+//! other nodes.
 
 use crate::snapshot::incoming::{INCOMING_FOLDER, RECEIVE_AGAIN_HINT};
 use crate::snapshot::source::PartSource;
@@ -42,8 +43,8 @@ pub fn find_snapshots(dirs: &[&Path]) -> Result<Vec<Snapshot>, Fault> {
     Ok(found)
 }
 
-/// Fills `snap/incoming/` with the intact parts of the newest local snapshot, so that only the damaged ones must be
-/// received. Does nothing if some parts have arrived already.
+/// Fills `snap/incoming/` with the intact parts of the newest local snapshot, so that only the damaged ones
+/// must be received. Does nothing if some parts have arrived already.
 pub fn seed_with_intact_parts(dir: &Path) -> Result<(), Fault> {
     let folder = dir.join("snap").join(INCOMING_FOLDER);
     if snapshot::open_folder(&folder, RECEIVE_AGAIN_HINT).is_ok() {
@@ -85,8 +86,8 @@ pub struct SalvagedSnapshot {
 }
 
 impl SalvagedSnapshot {
-    /// Finds the newest snapshot in some data directories for which every part is intact in at least one of them. Nothing is
-    /// changed.
+    /// Finds the newest snapshot in some data directories for which every part is intact in at least one of
+    /// them. Nothing is changed.
     pub fn newest(dirs: &[&Path]) -> Result<Option<SalvagedSnapshot>, Fault> {
         let snapshots = find_snapshots(dirs)?;
         let mut all_parts = Vec::new();

@@ -1,7 +1,7 @@
 //! Scrubs the files of a state in small steps, and repairs the damage that needs no other node.
 //!
-//! For other damage, a step returns a [`RepairRequest`]. `node/src/tasks/scrub.rs` sets the pace, and sends these requests
-//! to the peers.
+//! For other damage, a step returns a [`RepairRequest`]. `node/src/tasks/scrub.rs` sets the pace, and sends
+//! these requests to the peers.
 
 use crate::journal::segment;
 use crate::journal::segment::repair::SegmentScrub;
@@ -92,8 +92,8 @@ impl State {
         }
     }
 
-    /// Sets the function that fetches a damaged part from other nodes, while the reader that has met it waits. `fetch` gets
-    /// the membership and the part.
+    /// Sets the function that fetches a damaged part from other nodes, while the reader that has met it
+    /// waits. `fetch` gets the membership and the part.
     pub fn set_part_fetcher(
         &self,
         fetch: impl Fn(&[u8], &PartId) -> Option<Vec<u8>> + Send + Sync + 'static,
@@ -187,7 +187,8 @@ impl StateScrub {
     pub fn repair_locally(&mut self, damage: &Fault) -> Result<bool, Fault> {
         match (&self.target, &self.requested) {
             (ScrubTarget::Snapshot(_), _) => self.replace_snapshot(damage).map(|_| true),
-            // The other nodes may lack the part because it has changed since. Then a new checkpoint replaces it.
+            // The other nodes may lack the part because it has changed since. Then a new checkpoint replaces
+            // it.
             (ScrubTarget::Checkpoint, Some(part)) => {
                 self.state.checkpoint()?;
                 let latest = self.state.inner.store.read().parts();

@@ -73,7 +73,8 @@ impl Inner {
             self.poison.set_on_error(oldest.remove())?;
         }
 
-        // A snapshot may have been removed while it was written into a single file. Then that file is left over.
+        // A snapshot may have been removed while it was written into a single file. Then that file is left
+        // over.
         for (name, path) in self.poison.set_on_error(files::list(&self.snapshot_dir()))? {
             let Some(id) = name.strip_suffix(".snap") else { continue };
             let is_kept = snapshots.iter().any(|snapshot| snapshot.id == id || snapshot.path == path);

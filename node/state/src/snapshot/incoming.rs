@@ -64,8 +64,9 @@ pub struct IncomingSnapshot {
 }
 
 impl State {
-    /// Begins or resumes receiving the snapshot whose list of pages is in this file. Returns none while another one
-    /// is being received. Fails if the list is damaged or of another cluster, or a file cannot be read or written.
+    /// Begins or resumes receiving the snapshot whose list of pages is in this file. Returns none while
+    /// another one is being received. Fails if the list is damaged or of another cluster, or a file cannot be
+    /// read or written.
     pub fn receive_snapshot(&self, list: &Path) -> Result<Option<IncomingSnapshot>, Fault> {
         let Some(permit) = ReceivePermit::acquire(self) else { return Ok(None) };
         // The lock prevents a checkpoint from removing a file while it is linked.
@@ -83,7 +84,8 @@ impl State {
         self.inner.snapshot_dir().join(INCOMING_FOLDER)
     }
 
-    /// Removes the received parts if the state has reached the index of their snapshot, unless they are in use.
+    /// Removes the received parts if the state has reached the index of their snapshot, unless they are in
+    /// use.
     pub(super) fn remove_obsolete_incoming(&self, index: u64) -> Result<(), Fault> {
         let Some(_permit) = ReceivePermit::acquire(self) else { return Ok(()) };
         let folder = self.incoming_folder();
@@ -182,7 +184,8 @@ impl IncomingSnapshot {
         Ok(sum == self.pages[page].digest)
     }
 
-    /// Skips the pages that this node has. Returns the range of names in the next pages that differ, or none at the end.
+    /// Skips the pages that this node has. Returns the range of names in the next pages that differ, or none
+    /// at the end.
     pub fn next_range(&mut self) -> Result<Option<Range<Vec<u8>>>, Fault> {
         self.reset_on_corruption(IncomingSnapshot::compare_next_pages)
     }
@@ -203,8 +206,8 @@ impl IncomingSnapshot {
         Ok(Some(self.first_name(first).to_vec()..self.first_name(self.compared_pages).to_vec()))
     }
 
-    /// Compares the sender's parts in a range with the local ones. Removes the local parts that the sender does not have,
-    /// and returns the parts that must be received.
+    /// Compares the sender's parts in a range with the local ones. Removes the local parts that the sender
+    /// does not have, and returns the parts that must be received.
     pub fn missing_parts(
         &mut self,
         from: &[u8],
@@ -223,7 +226,8 @@ impl IncomingSnapshot {
         })
     }
 
-    /// Verifies and stores received parts. Returns those that are still missing, because their bytes were wrong.
+    /// Verifies and stores received parts. Returns those that are still missing, because their bytes were
+    /// wrong.
     pub fn store_parts(&mut self, parts: Vec<(PartId, bytes::Bytes)>) -> Result<Vec<PartId>, Fault> {
         self.reset_on_corruption(|incoming| {
             let mut missing = Vec::new();
@@ -265,8 +269,8 @@ impl IncomingSnapshot {
         self.parts.remove_unused_files()
     }
 
-    /// Returns the complete snapshot, if the digests add up. It stays in its folder for as long as `self` lives. Parts that
-    /// this node had before are not read now, because each later read verifies them.
+    /// Returns the complete snapshot, if the digests add up. It stays in its folder for as long as `self`
+    /// lives. Parts that this node had before are not read now, because each later read verifies them.
     pub fn finish(&mut self) -> Result<Snapshot, Fault> {
         self.reset_on_corruption(|incoming| {
             incoming.persist()?;

@@ -1,7 +1,8 @@
-//! Installs a snapshot that another node has sent, and manages the files `snap/<id>.part` in which one arrives.
+//! Installs a snapshot that another node has sent, and manages the files `snap/<id>.part` in which one
+//! arrives.
 //!
-//! The snapshot becomes a new generation of the store. The install takes effect at the moment when `CURRENT` names that
-//! generation.
+//! The snapshot becomes a new generation of the store. The install takes effect at the moment when `CURRENT`
+//! names that generation.
 
 use crate::inner::{CheckpointState, Inner, Memory};
 use crate::recovery::{self, Generation};
@@ -17,8 +18,8 @@ const MAX_ID_LEN: usize = 100;
 impl State {
     /// Replaces the state by a received snapshot, and removes the received files.
     ///
-    /// A single file is verified first. The parts in a folder were verified when they arrived. Nothing changes if the
-    /// snapshot is damaged, belongs to another cluster, or is older than the state.
+    /// A single file is verified first. The parts in a folder were verified when they arrived. Nothing
+    /// changes if the snapshot is damaged, belongs to another cluster, or is older than the state.
     pub fn install_snapshot(&self, path: &Path) -> Result<Snapshot, Fault> {
         let inner = &self.inner;
         let mut writing = inner.writing.lock();
@@ -34,7 +35,8 @@ impl State {
         inner.poison.run("install snapshot", &inner.dir, || inner.install_verified(path, &mut writing))
     }
 
-    /// The file for a snapshot that is being received. It is always inside the snapshot folder, whatever the id.
+    /// The file for a snapshot that is being received. It is always inside the snapshot folder, whatever the
+    /// id.
     pub fn receive_path(&self, id: &str) -> PathBuf {
         let is_safe = (1..=MAX_ID_LEN).contains(&id.len())
             && id.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-');

@@ -15,7 +15,8 @@ pub(crate) enum PartSource {
     Pages(Parts),
     /// Like `Pages`, but a damaged part is taken from one of the fallbacks.
     Patched { parts: Parts, fallbacks: Vec<Parts> },
-    /// A differential backup: its file has the names of all parts, but only the bytes of those that differ from its base.
+    /// A differential backup: its file has the names of all parts, but only the bytes of those that differ
+    /// from its base.
     Changes {
         changes: BlockReader,
         base: Box<PartSource>,

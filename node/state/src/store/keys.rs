@@ -101,7 +101,8 @@ impl Merge {
 pub(crate) struct KeyStore {
     dir: PathBuf,
     runs: RwLock<Runs>,
-    /// The merges in progress, from that of the oldest runs to that of the newest. After a restart, they begin again.
+    /// The merges in progress, from that of the oldest runs to that of the newest. After a restart, they
+    /// begin again.
     merges: Mutex<Vec<Merge>>,
     pace: MergePace,
     /// The number of the next run.
@@ -128,8 +129,8 @@ impl KeyStore {
         })
     }
 
-    /// Opens the runs of this checkpoint. Returns false if they are not all there, or belong to another one. Then
-    /// there are no keys, and they must be added again.
+    /// Opens the runs of this checkpoint. Returns false if they are not all there, or belong to another one.
+    /// Then there are no keys, and they must be added again.
     pub(crate) fn load(&self, manifest: &Manifest) -> Result<bool, Fault> {
         let checkpoint = manifest.file;
         match self.open_runs(manifest) {
@@ -204,8 +205,8 @@ impl KeyStore {
         Ok(())
     }
 
-    /// Adds and removes keys. They are durable, but belong to no checkpoint yet. If a merge meets damage, the next start
-    /// builds the keys again.
+    /// Adds and removes keys. They are durable, but belong to no checkpoint yet. If a merge meets damage, the
+    /// next start builds the keys again.
     pub(crate) fn write_changes(&self, changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
         on_corruption(self.write_and_merge(changes, steps), || self.discard())
     }
@@ -249,8 +250,8 @@ impl KeyStore {
         Run::open(&self.run_path(number), number).map(Arc::new)
     }
 
-    /// Begins to merge the newest run with the older ones that are not much larger, if there are any. The runs before
-    /// `first_unmerged` belong to other merges.
+    /// Begins to merge the newest run with the older ones that are not much larger, if there are any. The
+    /// runs before `first_unmerged` belong to other merges.
     fn begin_merge(&self, runs: &[Arc<Run>], first_unmerged: usize) -> Result<Option<Merge>, Fault> {
         let newest = runs.len() - 1;
         let mut first = newest;
@@ -372,7 +373,8 @@ impl Runs {
         self.0.iter().any(|ours| ours.number == older.0[run].number)
     }
 
-    /// Verifies an index of a run, with its blocks. Returns their size and the next position, or none at the end.
+    /// Verifies an index of a run, with its blocks. Returns their size and the next position, or none at the
+    /// end.
     pub(crate) fn verify_index(&self, position: RunPosition) -> Result<Option<(u64, RunPosition)>, Fault> {
         let RunPosition { run, index } = position;
         let Some(found) = self.0.get(run) else { return Ok(None) };

@@ -1,5 +1,5 @@
-//! Migrates a store that releases up to 0.7.0 have written below rule level 4. There, sled has a row with the location of every
-//! part. The first start builds the pages from these rows, and removes them.
+//! Migrates a store that releases up to 0.7.0 have written below rule level 4. There, sled has a row with the
+//! location of every part. The first start builds the pages from these rows, and removes them.
 
 use super::{
     HEAD_KEY, Manifest, PAGE_KEYS_END, PAGE_KEYS_START, REBUILD_HINT, ROWS_PER_BATCH, Store, StoreHead,

@@ -90,7 +90,8 @@ impl CheckpointReader {
         })
     }
 
-    /// Answers as many requests as possible from memory. For the others, it waits for the disk, or unwinds with a [`Miss`].
+    /// Answers as many requests as possible from memory. For the others, it waits for the disk, or unwinds
+    /// with a [`Miss`].
     fn read_all<A: Clone + Send + Sync + 'static, B: Send + 'static>(
         &self,
         requests: &[A],

@@ -37,8 +37,8 @@ impl Store {
         Ok(CheckpointWriter { store: self, writer, manifest, is_compressed: false })
     }
 
-    /// Copies all parts of a state into an empty store. `source` passes them to a visitor. A large state takes several
-    /// checkpoints, because the size of a file is limited.
+    /// Copies all parts of a state into an empty store. `source` passes them to a visitor. A large state
+    /// takes several checkpoints, because the size of a file is limited.
     pub(crate) fn fill(
         &self,
         applied: &Applied,

@@ -20,7 +20,8 @@ fn for_all(log: &mut TestLog, author: &mut EntryBuilder, by: Caller, call: impl 
     log.entries.len() as u64
 }
 
-/// Each donor applies three times. One application is funded, and the others lapse with their time or their relation.
+/// Each donor applies three times. One application is funded, and the others lapse with their time or their
+/// relation.
 pub(super) fn log() -> TestLog {
     let mut log = TestLog { entries: Vec::new(), ledger: ledger::State::new() };
     let mut author = EntryBuilder::new(0);

@@ -18,8 +18,8 @@ pub(super) fn log(seed: u64) -> TestLog {
     log
 }
 
-/// Collects the parts of a snapshot that a state lacks, from these nodes in turn, up to a limit. Returns the number that
-/// each has sent, and the snapshot if it is complete.
+/// Collects the parts of a snapshot that a state lacks, from these nodes in turn, up to a limit. Returns the
+/// number that each has sent, and the snapshot if it is complete.
 fn collect(
     to: &State,
     sent: &Snapshot,

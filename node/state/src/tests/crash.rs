@@ -1,10 +1,11 @@
-//! Crashes at every step of writing. The directory of that moment must open, be at a position that the log once had, and
-//! replay the log to its end.
+//! Crashes at every step of writing. The directory of that moment must open, be at a position that the log
+//! once had, and replay the log to its end.
 
 use super::*;
 use std::sync::atomic::AtomicBool;
 
-/// Copies the directory at each step, as a crash would leave it. The number of copies for each step is limited.
+/// Copies the directory at each step, as a crash would leave it. The number of copies for each step is
+/// limited.
 pub(super) struct CrashRecorder {
     dir: PathBuf,
     images_dir: tempfile::TempDir,

@@ -1,13 +1,13 @@
-//! Corruption of a stopped node's files: it is reported or harmless, and never gives a wrong record. Lost folders are
-//! rebuilt.
+//! Corruption of a stopped node's files: it is reported or harmless, and never gives a wrong record. Lost
+//! folders are rebuilt.
 
 use super::*;
 use std::sync::atomic::AtomicBool;
 
 const SHAPE: Shape = Shape { entries: 100, persons: 100, steps: 6 };
 
-/// A directory with a bit of everything: two snapshots, files of parts, journal segments. It is as it was at this step
-/// of the last checkpoint.
+/// A directory with a bit of everything: two snapshots, files of parts, journal segments. It is as it was at
+/// this step of the last checkpoint.
 fn at_rest(log: &TestLog, copied_at: &'static str) -> tempfile::TempDir {
     let root = temp_dir();
     let image = memory_dir();

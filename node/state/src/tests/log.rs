@@ -190,7 +190,8 @@ impl TestLog {
         self.entries[from..upto as usize].iter().try_for_each(|entry| entry.apply(state))
     }
 
-    /// Asserts that the state is consistent at its index, replays the rest of the log, and asserts that again.
+    /// Asserts that the state is consistent at its index, replays the rest of the log, and asserts that
+    /// again.
     pub(super) fn assert_replays_to_end(&self, state: &State, what: &str) {
         self.assert_consistent(state, what);
         self.replay(state, self.entries.len() as u64).unwrap_or_else(|fault| panic!("{what}: {fault}"));

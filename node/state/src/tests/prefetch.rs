@@ -111,7 +111,8 @@ async fn a_dry_run_that_misses_a_free_slot_for_its_answer_leaves_it_free() {
     log.assert_replays_to_end(&state, "after the dry run");
 }
 
-/// The reads under the lock of the tick that forgets the last answer of a bulk load, whose other answers are forgotten already.
+/// The reads under the lock of the tick that forgets the last answer of a bulk load, whose other answers are
+/// forgotten already.
 async fn locked_reads_after_bulk_load(requests: usize) -> u64 {
     let mut log = TestLog { entries: Vec::new(), ledger: ledger::State::new() };
     let mut author = EntryBuilder::new(0);

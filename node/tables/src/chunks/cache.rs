@@ -119,7 +119,8 @@ impl<T> Chunks<T> {
         }
     }
 
-    /// Like [`Chunks::prefetch`], but the records count as used, and so stay in memory when their chunks are trimmed.
+    /// Like [`Chunks::prefetch`], but the records count as used, and so stay in memory when their chunks are
+    /// trimmed.
     pub fn prefetch_and_keep(&self, row_ids: impl Iterator<Item = usize> + Clone) {
         if self.is_fully_resident() {
             return;
@@ -207,8 +208,8 @@ impl<T: Clone> Chunks<T> {
         }
     }
 
-    /// Advances the CLOCK hand by one of [`EVICTION_STEPS`] steps, and evicts the clean records that were not used since its
-    /// last visit. The last image must be stored.
+    /// Advances the CLOCK hand by one of [`EVICTION_STEPS`] steps, and evicts the clean records that were not
+    /// used since its last visit. The last image must be stored.
     pub fn evict(&mut self) {
         self.keeps_whole_chunks = false;
         // A fetched chunk may be older than the records that are about to be evicted.

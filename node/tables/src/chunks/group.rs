@@ -33,7 +33,8 @@ impl ChangeMarks {
     }
 }
 
-/// The reference bits of CLOCK: the records that were used since the last eviction. Several readers may set them at once.
+/// The reference bits of CLOCK: the records that were used since the last eviction. Several readers may set
+/// them at once.
 #[derive(Default)]
 pub(super) struct UsedBits(pub(super) AtomicU64);
 
@@ -119,7 +120,8 @@ impl<T> FetchedChunk<T> {
 pub(super) struct Group<T> {
     /// None while no chunk has a resident record or a mark.
     pub(super) chunks: Option<Box<[Chunk<T>; CHUNKS_PER_GROUP]>>,
-    /// Readers have only a shared reference, so they cannot change `chunks`. They put the chunks that they fetch here.
+    /// Readers have only a shared reference, so they cannot change `chunks`. They put the chunks that they
+    /// fetch here.
     pub(super) fetched: OnceBox<[OnceBox<FetchedChunk<T>>; CHUNKS_PER_GROUP]>,
 }
 

@@ -1,4 +1,5 @@
-//! Copy-on-write images of a table, for checkpoints: its chunks as they were at one moment, while it keeps changing.
+//! Copy-on-write images of a table, for checkpoints: its chunks as they were at one moment, while it keeps
+//! changing.
 //!
 //! [`Chunks::begin_image`] only notes the chunks to collect. [`Chunks::take_image`] then collects them, a
 //! few at a time. If a chunk is to change before that, [`Chunks::save_for_image`] collects it first.
@@ -61,7 +62,8 @@ impl<T: Serialize + Send + Sync> SharedChunk for ChunkImage<T> {
 }
 
 impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
-    /// Begins an image of the dirty chunks. With `include_resident`, it also has the clean ones with resident records.
+    /// Begins an image of the dirty chunks. With `include_resident`, it also has the clean ones with resident
+    /// records.
     pub fn begin_image(&mut self, table: u8, include_resident: bool) {
         // The sets are swapped, because a scan of all chunks would keep entries waiting.
         core::mem::swap(&mut self.dirty, &mut self.image_pending);

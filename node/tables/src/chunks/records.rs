@@ -1,7 +1,7 @@
 //! The records of a full chunk, which belong to their table until an image shares them.
 //!
-//! `Arc::make_mut` alone would give copy-on-write. But each change would then check the reference count with an atomic
-//! instruction, which waits for all earlier writes to memory.
+//! `Arc::make_mut` alone would give copy-on-write. But each change would then check the reference count with
+//! an atomic instruction, which waits for all earlier writes to memory.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;

@@ -24,7 +24,8 @@ impl<K: Key, R> Table<K, R> {
         searches.into_iter().map(|(_, row_id)| (row_id < self.len()).then(|| RecordNo::new(row_id))).collect()
     }
 
-    /// Remembers the keys of these records, so that rules need not search for them again. The keys must ascend.
+    /// Remembers the keys of these records, so that rules need not search for them again. The keys must
+    /// ascend.
     pub fn set_hints(&mut self, numbers: &[Option<RecordNo<R>>]) {
         let row_ids = numbers.iter().flatten().map(|number| number.row_id());
         self.hints.clear();

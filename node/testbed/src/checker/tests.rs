@@ -1,5 +1,4 @@
-//! Bad histories, made by hand. Each check must find the violation in its own, and none in a good
-//! history.
+//! Bad histories, made by hand. Each check must find the violation in its own, and none in a good history.
 
 use super::*;
 use crate::history::Attempt;

@@ -421,8 +421,7 @@ fn malformed_calls_of_the_whole_rule_book_are_named() {
     for (error, field, expected) in table {
         assert_eq!(error, (field.to_owned(), expected.to_owned()));
     }
-    // A case number may have 18 digits, unless its last digit is the check digit of an identity
-    // number.
+    // A case number may have 18 digits, unless its last digit is the check digit of an identity number.
     assert!(text::parse_file_number("110105194912310021").is_ok());
 }
 

@@ -30,7 +30,8 @@ impl RandomSource {
         RandomSource { is_narrow: true, ..RandomSource::wide(seed) }
     }
 
-    /// A source that gives what this one has given, but for one of its choices. `seed` is the seed of this one.
+    /// A source that gives what this one has given, but for one of its choices. `seed` is the seed of this
+    /// one.
     pub fn with_one_change(&self, seed: u64, choice: prop::sample::Index) -> RandomSource {
         let changed_choice = Some(choice.index(self.choices));
         RandomSource { is_narrow: self.is_narrow, changed_choice, ..RandomSource::wide(seed) }

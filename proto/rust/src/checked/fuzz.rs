@@ -1,5 +1,4 @@
-//! Fuzzes the messages between nodes. Each one is refused, or is the same after it was written and
-//! read.
+//! Fuzzes the messages between nodes. Each one is refused, or is the same after it was written and read.
 
 use super::*;
 use crate::v1 as pb;
@@ -26,8 +25,7 @@ fn fix_checksum(bytes: &mut [u8]) {
     }
 }
 
-/// Fuzzes the requests and responses of the service `Peer`. Messages with the same fields count as
-/// one kind.
+/// Fuzzes the requests and responses of the service `Peer`. Messages with the same fields count as one kind.
 #[test]
 fn fuzz_between_nodes() {
     let header = || {

@@ -1,6 +1,7 @@
 //! Compares the tills, the ledger and the provinces' books, to the fen.
 //!
-//! The country's judge follows each bill through cancellations and moves, which would take too long for so many.
+//! The country's judge follows each bill through cancellations and moves, which would take too long for so
+//! many.
 
 use super::load::{Answer, Settlement};
 use super::population::{CONCURRENT_FAMILIES, Population};
@@ -22,7 +23,8 @@ pub fn booked_at(population: &Population, settlement: &Settlement) -> Option<Ins
     spend.map(|(_, at)| *at)
 }
 
-/// Waits for the bridges, and panics unless all books agree. `days` are the first and the last one of the run.
+/// Waits for the bridges, and panics unless all books agree. `days` are the first and the last one of the
+/// run.
 pub async fn compare(population: &Population, ledger: &Ledger, settlements: &[Settlement], days: [Date; 2]) {
     let mut aid_by_family = vec![0; population.families.len()];
     for settlement in settlements {

@@ -1,8 +1,10 @@
-//! Seven voters at their distances from the leader. A relay in front of each node delays what other nodes send to it, and
-//! its responses. Platforms, gateways and bridges stand beside the node of their province, and reach it without delay.
+//! Seven voters at their distances from the leader. A relay in front of each node delays what other nodes
+//! send to it, and its responses. Platforms, gateways and bridges stand beside the node of their province,
+//! and reach it without delay.
 //!
-//! A relay cannot tell who calls, so the leader's has one delay for all. The two provinces with hospitals are that far away,
-//! which makes the delay right on every link that a settlement uses. Neither of them leads, like most provinces.
+//! A relay cannot tell who calls, so the leader's has one delay for all. The two provinces with hospitals are
+//! that far away, which makes the delay right on every link that a settlement uses. Neither of them leads,
+//! like most provinces.
 
 use client::v1::{HandOverRequest, Role};
 use rustix::time::{ClockId, clock_gettime};

@@ -4,7 +4,8 @@
 const MAX_HOSPITAL_RATE: usize = 25;
 /// The id of a message has four digits for its number.
 pub const MAX_HOSPITAL_MESSAGES: usize = 10_000;
-/// The time between two settlements of a family. One is booked long before the next, so no account is contended.
+/// The time between two settlements of a family. One is booked long before the next, so no account is
+/// contended.
 const FAMILY_PAUSE_SECONDS: usize = 4;
 
 /// The way in which settlements reach the ledger.

@@ -1,6 +1,7 @@
 //! The provinces' platforms, which make the calls of `docs/platform.md` to their own nodes with the Rust SDK.
 //!
-//! They have no database. And they wait for a late answer where the guide takes cash, so that its time is measured.
+//! They have no database. And they wait for a late answer where the guide takes cash, so that its time is
+//! measured.
 
 use super::load::{Answer, Visit};
 use super::network;

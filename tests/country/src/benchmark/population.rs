@@ -1,5 +1,5 @@
-//! The hospitals of two provinces, and the families that come to them. Each donor's account is in the book of the other
-//! province than the hospital's.
+//! The hospitals of two provinces, and the families that come to them. Each donor's account is in the book of
+//! the other province than the hospital's.
 
 use super::plan::{Plan, Route};
 use crate::calendar::{self, Clock};
@@ -20,12 +20,14 @@ use tests::harness::wait_for;
 
 /// The number of families that call the ledger at the same time.
 pub const CONCURRENT_FAMILIES: usize = 100;
-/// The first time between a setting and its date. It doubles as long as the ledger finds that the date has passed.
+/// The first time between a setting and its date. It doubles as long as the ledger finds that the date has
+/// passed.
 const FIRST_NOTICE: Duration = Duration::from_secs(2);
 /// The personal share of a family's first bill.
 const FIRST_SHARE: Fen = 1_000;
 
-/// The personal share of a family's bill in a round. It differs in each, so that the amount tells the booking.
+/// The personal share of a family's bill in a round. It differs in each, so that the amount tells the
+/// booking.
 pub fn share(round: usize) -> Fen {
     FIRST_SHARE + round as Fen
 }
@@ -89,7 +91,8 @@ impl Population {
         &self.province(self.families[family].donor.area).systems.as_ref().expect("a book").book
     }
 
-    /// Registers provinces, areas and hospitals. Returns once the areas are open, and the accounts are kept outside.
+    /// Registers provinces, areas and hospitals. Returns once the areas are open, and the accounts are kept
+    /// outside.
     pub async fn register(&self, ledger: &Ledger, clock: &Clock) {
         let register_area = async |area: &str| {
             demand(ledger, &Role::Nation, "register_area", json!({"area": area})).await;

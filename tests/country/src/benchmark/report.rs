@@ -1,16 +1,16 @@
 //! Prints the times of a run beside their floor, and the processor time that the run took.
 //!
-//! The floor is the sum of the round trips and syncs that follow one another in a settlement with aid, each at the shortest
-//! that was measured before the load, so that a busy machine does not raise it:
+//! The floor is the sum of the round trips and syncs that follow one another in a settlement with aid, each
+//! at the shortest that was measured before the load, so that a busy machine does not raise it:
 //!
-//! 1. A gateway's forecast is a linearizable read. The province's node asks the leader for a read index, and the leader has
-//!    a majority confirm that it still leads. A platform's forecast stays in the province.
-//! 2. The payment is forwarded to the leader, and is committed once a majority has synced it. The leader's own sync runs
-//!    meanwhile.
+//! 1. A gateway's forecast is a linearizable read. The province's node asks the leader for a read index, and
+//!    the leader has a majority confirm that it still leads. A platform's forecast stays in the province.
+//! 2. The payment is forwarded to the leader, and is committed once a majority has synced it. The leader's
+//!    own sync runs meanwhile.
 //!
-//! The commit reaches the donor's province as soon as the result reaches the hospital's, because they are equally far
-//! from the leader. So the booking has the same floor. Calls within a province count as nothing: those of the hospital, of
-//! the platform, of the own node and of the book.
+//! The commit reaches the donor's province as soon as the result reaches the hospital's, because they are
+//! equally far from the leader. So the booking has the same floor. Calls within a province count as nothing:
+//! those of the hospital, of the platform, of the own node and of the book.
 
 use super::network::{FOLLOWERS, Network};
 use super::plan::{Plan, Route};

@@ -1,4 +1,5 @@
-//! The folder of the backups loses its files. A restore then has every payment or fails, and the service's next run repairs it.
+//! The folder of the backups loses its files. A restore then has every payment or fails, and the service's
+//! next run repairs it.
 
 use super::files::Files;
 use super::node::operate;

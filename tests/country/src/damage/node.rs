@@ -1,4 +1,5 @@
-//! A node with a past loses its files: it has filled one gap of its journal, still has another, and knows a revocation.
+//! A node with a past loses its files: it has filled one gap of its journal, still has another, and knows a
+//! revocation.
 
 use super::files::Files;
 use super::table::{self, Case, Outcome};
@@ -104,8 +105,9 @@ async fn live(country: &mut Country, processes: &mut Processes) -> Files {
     older
 }
 
-/// Starts the node with a limit that has room for its old segment until the node has fetched entries of its second gap.
-/// With a smaller one, a checkpoint before the first fetch would prune that segment, and the node would fetch nothing.
+/// Starts the node with a limit that has room for its old segment until the node has fetched entries of its
+/// second gap. With a smaller one, a checkpoint before the first fetch would prune that segment, and the node
+/// would fetch nothing.
 async fn restart_with_journal_limit(cluster: &mut Cluster, older: &Files) {
     let dir = cluster.nodes[VICTIM].data.clone();
     let limit = segment_bytes(&dir, "journal", |_| true) + SPARE_JOURNAL_BYTES;

@@ -115,7 +115,8 @@ impl Case {
             .expect("changed");
     }
 
-    /// Judges the last words of a program. A file that does not fit the others of its folder may be named by that.
+    /// Judges the last words of a program. A file that does not fit the others of its folder may be named by
+    /// that.
     pub fn refusal(&self, exit: &Exit) -> Result<Outcome, String> {
         let name = self.name.split('/').next().expect("a name");
         let error = exit.stderr.rsplit_once("error: ").map_or("", |(_, error)| error);

@@ -1,4 +1,5 @@
-//! The national authority, which gives each role a certificate of its own, and those of the provinces' servers and staff.
+//! The national authority, which gives each role a certificate of its own, and those of the provinces'
+//! servers and staff.
 
 use client::trust::Name;
 use node::trust::issue::{self, Authority};
@@ -136,7 +137,8 @@ impl Certificates {
     }
 }
 
-/// P-256, like the keys of `gongji cert`. The library's default, P-384, would dominate the benchmark's handshakes.
+/// P-256, like the keys of `gongji cert`. The library's default, P-384, would dominate the benchmark's
+/// handshakes.
 fn new_key() -> rcgen::KeyPair {
     rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key")
 }

@@ -42,8 +42,8 @@ impl Client {
 
 /// Serves until the runtime ends, and returns the address. If `client` is there, only its holder may connect.
 ///
-/// `answer` gets the path and the JSON of a request. If it returns none, the connection is closed. It goes on working
-/// when the client has gone, as a real server does.
+/// `answer` gets the path and the JSON of a request. If it returns none, the connection is closed. It goes on
+/// working when the client has gone, as a real server does.
 pub async fn serve<A, F>(own: &KeyPair, client: Option<&KeyPair>, answer: A) -> String
 where
     A: Fn(hyper::http::request::Parts, Value) -> F + Clone + Send + Sync + 'static,

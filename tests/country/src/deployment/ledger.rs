@@ -162,7 +162,8 @@ impl Ledger {
             .unwrap_or_else(|error| panic!("{path} {body}: {error}"))
     }
 
-    /// Stands for the seconds that a patient needs to reach a till, in which every running node learns of a first donor.
+    /// Stands for the seconds that a patient needs to reach a till, in which every running node learns of a
+    /// first donor.
     pub async fn let_nodes_catch_up(&self) {
         let client = self.client(Role::Nation.reader_name());
         let running = self.addresses.iter().filter(|address| Some(*address) != self.hanging.as_ref());

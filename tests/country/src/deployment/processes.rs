@@ -89,7 +89,8 @@ impl Processes {
         Processes::start_with(folder, clock, &NODES, async |_| {}).await
     }
 
-    /// Forms a cluster of these voters. `connect` may put proxies in front of them, once they have their addresses.
+    /// Forms a cluster of these voters. `connect` may put proxies in front of them, once they have their
+    /// addresses.
     pub async fn start_with(
         folder: &Path,
         clock: &Clock,
@@ -128,8 +129,8 @@ impl Processes {
         (processes, ledger)
     }
 
-    /// Serves the platform and the book of a province, and sets up its gateways and its bridge for the next morning.
-    /// They call the nodes at these addresses.
+    /// Serves the platform and the book of a province, and sets up its gateways and its bridge for the next
+    /// morning. They call the nodes at these addresses.
     pub async fn install(
         &mut self,
         ledger: &Ledger,
@@ -178,7 +179,8 @@ impl Processes {
         });
     }
 
-    /// Lets a night pass, after which the clocks show a later day. Gateways and bridges read theirs at the start.
+    /// Lets a night pass, after which the clocks show a later day. Gateways and bridges read theirs at the
+    /// start.
     pub async fn pass_night(&mut self, ledger: &Ledger, day: time::Date) {
         self.daemons.iter_mut().for_each(Daemon::kill);
         self.clock.jump_to(day);
@@ -210,7 +212,8 @@ impl Processes {
 
     /// Loses all nodes, and restores the backup on a new one. Returns the address of that node.
     ///
-    /// The bridges and one gateway go on running. The other gateway is restarted, and so forgets which bills had aid.
+    /// The bridges and one gateway go on running. The other gateway is restarted, and so forgets which bills
+    /// had aid.
     pub async fn restore_from_backup(&mut self, ledger: &Ledger) -> String {
         self.daemons
             .iter_mut()
@@ -240,7 +243,8 @@ impl Processes {
         (new, format!("{}={},{}", node.id, node.peers, node.clients))
     }
 
-    /// Loses a province's node, and starts an empty one. Returns the command that puts it in the place of the lost one.
+    /// Loses a province's node, and starts an empty one. Returns the command that puts it in the place of the
+    /// lost one.
     pub async fn start_successor(&mut self, ledger: &Ledger, province: &str) -> Invocation {
         let lost = self.node_of(province);
         self.cluster.kill(lost);

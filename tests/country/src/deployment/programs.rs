@@ -1,4 +1,5 @@
-//! Runs the programs by the country's clock. Only nodes have a flag for that, so a preloaded library sets it for the others.
+//! Runs the programs by the country's clock. Only nodes have a flag for that, so a preloaded library sets it
+//! for the others.
 
 use crate::calendar::Clock;
 use std::ffi::OsStr;
@@ -9,7 +10,8 @@ use testbed::cluster::READY_TIMEOUT;
 use testbed::server::{Exit, Server};
 use tests::program;
 
-/// The built `clock.c`. Unlike libfaketime, it needs nothing but the C compiler, and leaves nothing behind after a kill.
+/// The built `clock.c`. Unlike libfaketime, it needs nothing but the C compiler, and leaves nothing behind
+/// after a kill.
 static CLOCK_LIBRARY: LazyLock<PathBuf> = LazyLock::new(|| {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
     let scratch = tempfile::tempdir_in(folder).expect("a folder");

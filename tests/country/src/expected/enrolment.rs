@@ -100,7 +100,8 @@ impl Country {
         active.any(|relation| [relation.donor, relation.beneficiary].contains(&person))
     }
 
-    /// True if a stop or arrears must not end a person's insurance now: she has a relation, and three months have not passed.
+    /// True if a stop or arrears must not end a person's insurance now: she has a relation, and three months
+    /// have not passed.
     pub fn bridges_gap(&self, person: usize) -> bool {
         self.has_relation(person)
             && self.people[person]

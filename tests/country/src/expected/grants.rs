@@ -79,7 +79,8 @@ impl Country {
         *self.bill_mut(number) = bill;
     }
 
-    /// True if the quotas still have all of a bill's last refund, so that it can be undone. After a week, it must be payable anew.
+    /// True if the quotas still have all of a bill's last refund, so that it can be undone. After a week, it
+    /// must be payable anew.
     pub fn can_undo(&mut self, number: &str) -> bool {
         let bill = self.bill_mut(number).clone();
         let is_recent = bill.refunded_on > Some(calendar::add_days(self.clock.today(), -RETENTION_DAYS));
@@ -104,7 +105,8 @@ impl Country {
         }
     }
 
-    /// Notes that a platform may have paid a bill, and revised it to nothing. Such a refund is retained like any other.
+    /// Notes that a platform may have paid a bill, and revised it to nothing. Such a refund is retained like
+    /// any other.
     pub fn note_abandoned_bill(&mut self, patient: usize) {
         for leg in self.due_legs(patient, Fen::MAX) {
             self.people[self.relations[leg.relation].donor].refunded_on = Some(self.clock.today());

@@ -1,4 +1,5 @@
-//! What should happen, derived from what the parties have done and from the rule book. Nothing here asks the ledger.
+//! What should happen, derived from what the parties have done and from the rule book. Nothing here asks the
+//! ledger.
 
 pub mod enrolment;
 pub mod grants;

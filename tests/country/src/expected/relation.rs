@@ -15,7 +15,8 @@ pub struct Relation {
     pub expires: Option<Date>,
     /// The number of times that quota has returned to the donor.
     pub reductions: u32,
-    /// Refunds that were undone after a reduction. The quota or the account has given them back, depending on the second.
+    /// Refunds that were undone after a reduction. The quota or the account has given them back, depending on
+    /// the second.
     pub uncertain: Fen,
     pub application: Option<Application>,
 }

@@ -14,7 +14,8 @@ use serde_json::Value;
 const CANCELLATION_DAYS: i64 = 7;
 const REFUND_DAYS: i64 = 1;
 
-/// What the ledger has taken from a person's account in a province, by the province's own entries and the balance.
+/// What the ledger has taken from a person's account in a province, by the province's own entries and the
+/// balance.
 pub fn taken(country: &Country, readings: &Readings, province: &Province, person: usize) -> Fen {
     let booked = province.booked.get(&person).copied().unwrap_or_default();
     let Some(systems) = &province.systems else {
@@ -111,7 +112,8 @@ fn add_shares(country: &Country, shares: &mut [Share], patient: usize, payment: 
     }
 }
 
-/// The province that keeps an account has frozen its quotas, and at most the refunds that can still be undone beside them.
+/// The province that keeps an account has frozen its quotas, and at most the refunds that can still be undone
+/// beside them.
 fn compare_frozen(
     country: &Country,
     readings: &Readings,

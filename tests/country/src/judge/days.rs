@@ -52,7 +52,8 @@ impl Comparison<'_> {
         }
     }
 
-    /// A row as the gateway counts it in sums. It finds no refund from before the day that precedes the period.
+    /// A row as the gateway counts it in sums. It finds no refund from before the day that precedes the
+    /// period.
     fn as_summed(&self, row: &Row) -> Row {
         // Midnight in China, at the beginning of that day.
         let earliest = format!("{}T16:00:00", add_days(self.first, -2));

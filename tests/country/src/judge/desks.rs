@@ -1,4 +1,5 @@
-//! Compares what the clerks were told at their desks with what the desks list, and with what the ledger has recorded.
+//! Compares what the clerks were told at their desks with what the desks list, and with what the ledger has
+//! recorded.
 
 use crate::country::Country;
 use crate::deployment::desk::Clerk;
@@ -6,7 +7,8 @@ use crate::money::{items, text};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Checks that nothing waits or is unknown in the evening, and that no desk has sent an item that its maker gave up.
+/// Checks that nothing waits or is unknown in the evening, and that no desk has sent an item that its maker
+/// gave up.
 pub async fn compare_items(country: &Country) {
     for desk in &country.desks {
         for maker in desk.staff().filter(|clerk| clerk.role != Clerk::APPROVER) {
@@ -34,7 +36,8 @@ struct Attribution {
     outcome: String,
 }
 
-/// Checks that the exported decisions with a desk's certificate are the transactions of the items, one for each.
+/// Checks that the exported decisions with a desk's certificate are the transactions of the items, one for
+/// each.
 pub fn compare_decisions(country: &Country, export: &[Value]) {
     let is_of_desk = |line: &&Value| country.desks.iter().any(|desk| line["sender"]["serial"] == desk.serial);
     let is_of_item = |line: &&Value| line["transaction"]["report_repeated"].is_null();

@@ -1,7 +1,8 @@
 //! Compares the books of all parties, to the fen.
 //!
-//! The judge has what each party has written down, and what that party can read with its own certificate. Bridges book a
-//! little later than the ledger decides, so it reads again until all agrees or its patience ends.
+//! The judge has what each party has written down, and what that party can read with its own certificate.
+//! Bridges book a little later than the ledger decides, so it reads again until all agrees or its patience
+//! ends.
 
 mod accounts;
 mod banks;

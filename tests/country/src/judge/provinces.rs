@@ -1,4 +1,5 @@
-//! What a province is owed by the others is the difference: what its payees are owed, less what its accounts have paid.
+//! What a province is owed by the others is the difference: what its payees are owed, less what its accounts
+//! have paid.
 
 use super::Finding;
 use super::accounts::taken;

@@ -69,7 +69,8 @@ fn as_auditor(ledger: &Ledger, nodes: &str, words: &[&str]) -> Invocation {
     Invocation::new(program::gongji(), &[]).and(words).and(&["--certs", &certs, "--addr", nodes])
 }
 
-/// True if the holder of a name has the job of sending for a caller. No clerk and no bridge pays for a hospital.
+/// True if the holder of a name has the job of sending for a caller. No clerk and no bridge pays for a
+/// hospital.
 fn is_job_of(name: &str, caller: &str) -> bool {
     let kinds: &[&str] = match caller.split(':').next() {
         Some("institution") => &["gateway", "institution"],

@@ -11,7 +11,8 @@ pub struct Bill {
     pub hospital: Option<usize>,
     /// The province of the payee.
     pub province: &'static str,
-    /// What the payee was told that the ledger owes it now: from relatives, and from the patient's own account.
+    /// What the payee was told that the ledger owes it now: from relatives, and from the patient's own
+    /// account.
     pub aid: Fen,
     pub own: Fen,
     /// True if relatives have ever paid for it.

@@ -58,7 +58,8 @@ impl Book {
         self.owners.insert(id.to_owned(), person);
     }
 
-    /// Lets an area keep a person's account. A closed one is followed by a new one, unless it still has frozen money.
+    /// Lets an area keep a person's account. A closed one is followed by a new one, unless it still has
+    /// frozen money.
     pub fn open_in(&mut self, person: usize, id: &str, area: &'static str) {
         self.open(person, id);
         let is_old = self.is_old;

@@ -78,7 +78,8 @@ pub struct Work<'a> {
     pub team: Team,
     pub transaction_type: &'a str,
     pub fields: &'a [Value],
-    /// The moment at which the desk is killed, if it is: from 0 at the click on "send" to 1 at about the outcome.
+    /// The moment at which the desk is killed, if it is: from 0 at the click on "send" to 1 at about the
+    /// outcome.
     pub kill_at: Option<f64>,
 }
 
@@ -127,8 +128,8 @@ impl Work<'_> {
         panic!("{MAX_DRAFTS} items in a row were outdated: {request}");
     }
 
-    /// Sends a draft, has it approved, and waits for its outcome. Returns it with those who had a hand in it, or none if it
-    /// is outdated.
+    /// Sends a draft, has it approved, and waits for its outcome. Returns it with those who had a hand in it,
+    /// or none if it is outdated.
     async fn send(&self, desk: &Desk, id: &str) -> Option<(Value, Team)> {
         let Team { maker, mut approver } = self.team;
         let path = format!("/desk/items/{id}");

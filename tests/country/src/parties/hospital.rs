@@ -88,7 +88,8 @@ pub struct Hospital {
     pub refund_flag: Option<&'static str>,
     /// The book of its tills, with the answers that they got from the gateways.
     pub rows: Vec<Row>,
-    /// The time of the ledger's refund in UTC, for each cancellation that may have kept that of a reversed one at a restore.
+    /// The time of the ledger's refund in UTC, for each cancellation that may have kept that of a reversed
+    /// one at a restore.
     pub earlier_refunds: HashMap<String, String>,
     /// The ledger's rows of the days that are over, by the path from which the hospital has fetched them.
     pub filed_days: RefCell<HashMap<String, Vec<Value>>>,

@@ -44,8 +44,8 @@ pub enum Status {
     Deceased,
 }
 
-/// A person as the ledger must have him or her, after all that it was told. The provinces' registers are ahead of that.
-/// Everything else names a person by the index in the country's list, whatever the ids are.
+/// A person as the ledger must have him or her, after all that it was told. The provinces' registers are
+/// ahead of that. Everything else names a person by the index in the country's list, whatever the ids are.
 #[derive(Clone, Debug)]
 pub struct Person {
     pub family: usize,

@@ -1,5 +1,5 @@
-//! A province's platform. It settles with the fund and with the accounts in the province's book. The aid comes from a
-//! gateway, or from [`crate::integration`].
+//! A province's platform. It settles with the fund and with the accounts in the province's book. The aid
+//! comes from a gateway, or from [`crate::integration`].
 
 use super::book::Book;
 use super::rows::{self, Row};
@@ -51,7 +51,8 @@ pub struct Platform {
     /// True if it has the aid in its rows, and no gateway in front of it.
     pub calls_ledger: bool,
     pub rows: Vec<Row>,
-    /// If it calls the ledger: the aid of each bill, and during an outage, the revisions that are on their way.
+    /// If it calls the ledger: the aid of each bill, and during an outage, the revisions that are on their
+    /// way.
     pub bills: BTreeMap<String, AidRow>,
     pub outage: Option<Vec<(Role, Value)>>,
     /// The conduct for the message with an id, and the time that it takes. All others are answered at once.

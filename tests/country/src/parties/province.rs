@@ -16,8 +16,8 @@ pub struct Province {
     pub register: Register,
     /// None if the ledger keeps the accounts.
     pub systems: Option<OwnSystems>,
-    /// For each person, what the agencies have booked in the ledger, less what they have taken out. That includes the
-    /// balances that transfers have brought and taken.
+    /// For each person, what the agencies have booked in the ledger, less what they have taken out. That
+    /// includes the balances that transfers have brought and taken.
     pub booked: BTreeMap<usize, Fen>,
 }
 

@@ -111,8 +111,8 @@ pub fn institution(code: &str) -> &str {
     &code[..11]
 }
 
-/// The rows of an institution that a comparison (3201, 3202) is about, under any of its codes. With `REFD_SETL_FLAG` 0,
-/// it leaves out the cancellations, and the settlements that they have cancelled.
+/// The rows of an institution that a comparison (3201, 3202) is about, under any of its codes. With
+/// `REFD_SETL_FLAG` 0, it leaves out the cancellations, and the settlements that they have cancelled.
 pub fn selected<'a>(rows: &'a [Row], code: &str, data: &Value) -> Vec<&'a Row> {
     let days = text(&data["stmt_begndate"])..=text(&data["stmt_enddate"]);
     let is_selected = |row: &&Row| {

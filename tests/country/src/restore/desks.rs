@@ -14,7 +14,8 @@ use tests::harness::wait_for;
 pub const REPEATED: &str = "a desk sends an item again that a restore has lost";
 const FAMILIES: usize = 3;
 
-/// The first family parts and binds again, the second one gives, and in the third one a clerk registers a death by mistake.
+/// The first family parts and binds again, the second one gives, and in the third one a clerk registers a
+/// death by mistake.
 pub async fn work(country: &mut Country) {
     country.is_app_used = Some(false);
     let mut served = Vec::new();
@@ -45,7 +46,8 @@ pub async fn work(country: &mut Country) {
     read_answers(country).await;
 }
 
-/// Waits until the desks have reported. The clerks then find the items from `first` on done again, with new ids.
+/// Waits until the desks have reported. The clerks then find the items from `first` on done again, with new
+/// ids.
 pub async fn wait_for_repetition(country: &mut Country, first: usize) {
     for province in &country.provinces {
         let path = format!("/v2/restore?province={}", province.code);

@@ -87,8 +87,8 @@ fn about(line: &Value, amount: Fen) -> Value {
     json!({"month": line["month"], "payer": line["payer"], "payee": line["payee"], "amount": yuan(amount)})
 }
 
-/// Now and then, a part of a line is marked in a sheet for `gongji statement submit`, recalled at the desk, and marked
-/// again with the same reference. Returns what has been paid.
+/// Now and then, a part of a line is marked in a sheet for `gongji statement submit`, recalled at the desk,
+/// and marked again with the same reference. Returns what has been paid.
 async fn pay_part_by_chance(country: &mut Country, line: &Value) -> Fen {
     let payer = country.province(text(&line["payer"])).code;
     let payee = country.province(text(&line["payee"])).code;

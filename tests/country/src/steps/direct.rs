@@ -1,4 +1,5 @@
-//! Payments whose payees call the ledger themselves: the bills of a hospital without a platform, and premiums.
+//! Payments whose payees call the ledger themselves: the bills of a hospital without a platform, and
+//! premiums.
 
 use crate::applications::read_answers;
 use crate::country::Country;
@@ -110,8 +111,8 @@ pub async fn settle_at_once(country: &mut Country) -> Option<()> {
     Some(())
 }
 
-/// The hospital holds money, and confirms a part of it or voids the hold. Another bill comes in between, and a relation
-/// may end.
+/// The hospital holds money, and confirms a part of it or voids the hold. Another bill comes in between, and
+/// a relation may end.
 pub async fn hold(country: &mut Country) -> Option<()> {
     let (patient, person) = country.pick_patient()?;
     let (bill, role, fields) = visit(country, patient).await?;

@@ -1,4 +1,5 @@
-//! Each province loads its daily exports with `gongji load`: late, twice, and in any order between the provinces.
+//! Each province loads its daily exports with `gongji load`: late, twice, and in any order between the
+//! provinces.
 
 use super::till;
 use crate::applications::read_answers;
@@ -78,7 +79,8 @@ pub async fn load_newcomer(country: &mut Country, index: usize) {
     country.note_arrival(index, entry);
 }
 
-/// A city's own system loads one row, which must change the person. Returns none if a retained refund holds that back.
+/// A city's own system loads one row, which must change the person. Returns none if a retained refund holds
+/// that back.
 pub async fn load_in_city(country: &mut Country, index: usize, entry: Entry) -> Option<()> {
     let export = Export::from([(index, vec![entry])]);
     let output = until_reached(country, command(country, entry.area, &export).and(&["--update"])).await;

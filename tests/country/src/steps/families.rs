@@ -58,8 +58,8 @@ pub async fn bind_newcomer(country: &mut Country) -> Option<()> {
     propose(country, donor, newcomer).await
 }
 
-/// The request names the insurances that both really have. The beneficiary accepts if the policy needs that, and the
-/// donor gives the first quota.
+/// The request names the insurances that both really have. The beneficiary accepts if the policy needs that,
+/// and the donor gives the first quota.
 pub async fn propose(country: &mut Country, donor: usize, beneficiary: usize) -> Option<()> {
     read_answers(country).await;
     let has_moved = country.insurance_of(donor)?.area != country.people[donor].area;

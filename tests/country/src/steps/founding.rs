@@ -96,8 +96,8 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
     }
 }
 
-/// Registers provinces, areas and institutions from tomorrow on. The first month has the policy of January 2026, under
-/// which quotas can be reduced and can expire. The later ones have today's.
+/// Registers provinces, areas and institutions from tomorrow on. The first month has the policy of January
+/// 2026, under which quotas can be reduced and can expire. The later ones have today's.
 pub async fn register(country: &mut Country) {
     let today = country.clock.today();
     let tomorrow = calendar::midnight(calendar::add_days(today, 1));

@@ -83,7 +83,8 @@ pub async fn mistype_number(country: &mut Country) -> Option<()> {
     Some(())
 }
 
-/// Frees a number. Before that, each province that has ever insured the person has an account, as the manual demands.
+/// Frees a number. Before that, each province that has ever insured the person has an account, as the manual
+/// demands.
 async fn free_number(country: &mut Country, index: usize, number: String, fields: Value) {
     let insurers = country.provinces.iter().filter(|province| {
         province.register.entries.contains_key(&index) || province.register.at_home.contains_key(&index)
@@ -130,7 +131,8 @@ pub async fn join_strangers(country: &mut Country) -> Option<()> {
     if is_reversed {
         ids.reverse();
     }
-    // The record that continues gets the other's account if it has none, and keeps it, empty, after the undoing.
+    // The record that continues gets the other's account if it has none, and keeps it, empty, after the
+    // undoing.
     let (survivor, absorbed) = if is_reversed && !is_in_use { (other, index) } else { (index, other) };
     country.people[survivor].account_area =
         country.people[survivor].account_area.or(country.people[absorbed].account_area);

@@ -29,7 +29,8 @@ pub async fn get_new_code(country: &mut Country) -> Option<()> {
     Some(())
 }
 
-/// A clerk names another institution as the successor, and withdraws that. The other one then has no right to refund.
+/// A clerk names another institution as the successor, and withdraws that. The other one then has no right to
+/// refund.
 pub async fn name_wrong_successor(country: &mut Country) -> Option<()> {
     let (index, province) = pick(country);
     let code = country.hospitals[index].code().to_owned();

@@ -1,4 +1,5 @@
-//! Employees keep their resident insurance at home, and are now and then between two jobs. No office does anything about it.
+//! Employees keep their resident insurance at home, and are now and then between two jobs. No office does
+//! anything about it.
 
 use super::enrolment::{end_insurance, insure};
 use super::{exports, families, quotas, till};
@@ -95,7 +96,8 @@ async fn pass_gap(country: &mut Country, index: usize, status: Status) -> Option
     }
 }
 
-/// A donor gives up her job, and is a resident in another province from now on. Her quotas go on paying for three months.
+/// A donor gives up her job, and is a resident in another province from now on. Her quotas go on paying for
+/// three months.
 pub async fn go_home(country: &mut Country) -> Option<()> {
     let (index, person) = country.pick_living(|country, index| {
         country.is_current(index) && families::is_employee(country, index) && country.gives(index)
@@ -133,7 +135,8 @@ pub fn waiting(country: &Country) -> Vec<usize> {
     (0..country.people.len()).filter(is_waiting).collect()
 }
 
-/// An employee with relations takes a job in the next city. Each city loads its own export, with its own certificate.
+/// An employee with relations takes a job in the next city. Each city loads its own export, with its own
+/// certificate.
 pub async fn change_city(country: &mut Country) -> Option<()> {
     let (index, person) = country.pick_living(|country, index| {
         let person = &country.people[index];

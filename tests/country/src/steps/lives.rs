@@ -75,7 +75,8 @@ async fn change_province(
     Some(())
 }
 
-/// An employee takes a job in another province. If the transfer is abandoned or fails, the old insurance goes on.
+/// An employee takes a job in another province. If the transfer is abandoned or fails, the old insurance goes
+/// on.
 pub async fn transfer(country: &mut Country) -> Option<()> {
     let has_account_here = |person: &Person| person.account_area == Some(person.area);
     let (index, person) =

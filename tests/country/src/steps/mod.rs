@@ -1,7 +1,7 @@
 //! The things that happen. To add one, write a function in a file of this folder, and name it in [`STEPS`].
 //!
-//! A step acts for the parties, and enters in their books only what they are told. It returns none if nothing fits it, or
-//! if the ledger refuses for a reason that the step has foreseen.
+//! A step acts for the parties, and enters in their books only what they are told. It returns none if nothing
+//! fits it, or if the ledger refuses for a reason that the step has foreseen.
 
 mod accounts;
 pub mod appeals;

@@ -29,7 +29,8 @@ pub async fn set(country: &mut Country) -> Option<()> {
     raise(country, index).await
 }
 
-/// Adds quota, now and then more than the account has. The steps of other families go on while an application waits.
+/// Adds quota, now and then more than the account has. The steps of other families go on while an application
+/// waits.
 pub async fn raise(country: &mut Country, index: usize) -> Option<()> {
     let Relation { id, donor, .. } = country.relations[index].clone();
     let max_yuan = if country.chance(0.05) { 20_000 } else { 700 };
@@ -78,8 +79,8 @@ pub async fn reduce(country: &mut Country) -> Option<()> {
     Some(())
 }
 
-/// An agency's system funds a quota with too large an amount, and takes the excess back. The bridge freezes such money only
-/// afterwards, so the book may refuse it, or its owner may be faster.
+/// An agency's system funds a quota with too large an amount, and takes the excess back. The bridge freezes
+/// such money only afterwards, so the book may refuse it, or its owner may be faster.
 pub async fn fund_too_much(country: &mut Country) -> Option<()> {
     let (index, relation) = pick(country).await?;
     let donor = country.people[relation.donor].clone();

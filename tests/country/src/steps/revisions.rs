@@ -1,4 +1,5 @@
-//! What only the platform that calls the ledger does: it works through an outage, refunds in part, and collects premiums.
+//! What only the platform that calls the ledger does: it works through an outage, refunds in part, and
+//! collects premiums.
 
 use super::{direct, till};
 use crate::applications::read_answers;
@@ -22,8 +23,8 @@ fn hospital(country: &Country) -> Option<usize> {
     country.hospitals.iter().position(|hospital| country.province(hospital.area).calls_ledger())
 }
 
-/// The ledger stops answering in the middle of a settlement. The till gives up, settles anew and takes cash. The revisions arrive
-/// later in any order, before or after those of the timer.
+/// The ledger stops answering in the middle of a settlement. The till gives up, settles anew and takes cash.
+/// The revisions arrive later in any order, before or after those of the timer.
 pub async fn outage(country: &mut Country) -> Option<()> {
     read_answers(country).await;
     let (patient, _) = country.pick_living(|country, person| total(&country.due_legs(person, 100)) > 0)?;
@@ -67,7 +68,8 @@ pub async fn refund_in_part(country: &mut Country) -> Option<()> {
     Some(())
 }
 
-/// The agency recovers a part of a bill, and the hospital cancels the bill during an outage. The timer returns the rest.
+/// The agency recovers a part of a bill, and the hospital cancels the bill during an outage. The timer
+/// returns the rest.
 pub async fn cancel_recovered(country: &mut Country) -> Option<()> {
     let hospital = hospital(country);
     let bill =
@@ -94,7 +96,8 @@ async fn add_to_aid(country: &mut Country, bill: &Bill, more: Fen) {
     country.note_aid(&bill.number, aid);
 }
 
-/// An insurer presents a premium after subsidies. It finds the person in its day's rows, and sometimes refunds it.
+/// An insurer presents a premium after subsidies. It finds the person in its day's rows, and sometimes
+/// refunds it.
 pub async fn collect_premium(country: &mut Country) -> Option<()> {
     read_answers(country).await;
     let (patient, person) = country.pick_living(|country, index| {

@@ -17,7 +17,8 @@ use std::time::{Duration, Instant};
 const TROUBLE_PROBABILITY: f64 = 0.35;
 /// The longest time for which a till repeats a reversal. It only ends a test that hangs.
 const REVERSAL_TIMEOUT: Duration = Duration::from_secs(120);
-/// The words with which a refusal says that the aid has gone back all the same, so that the till must take cash.
+/// The words with which a refusal says that the aid has gone back all the same, so that the till must take
+/// cash.
 const TAKE_CASH: &str = "此部分应收现金";
 pub const RECOVERED_CANCELLED: &str = "a hospital cancels a recovered bill";
 pub const LOST_BILL_HELD: &str = "the cancellation of a bill that a restore has lost is held";
@@ -86,7 +87,8 @@ pub async fn settle_at(
     settled.map(drop)
 }
 
-/// Checks that a settlement has the aid that the grants allow. Only a gateway that misses the ledger may give none.
+/// Checks that a settlement has the aid that the grants allow. Only a gateway that misses the ledger may give
+/// none.
 fn check_aid(country: &mut Country, bill: &Bill, row: &Row, answer: &Value) {
     if row.aid == 0 && country.is_disturbed() && answer["warn_msg"].is_string() {
         return;
@@ -111,7 +113,8 @@ pub async fn cancel(country: &mut Country) -> Option<()> {
     cancel_any(country).await.map(drop)
 }
 
-/// A cashier cancels the wrong settlement, and reverses that before anything else happens. It must then stand again.
+/// A cashier cancels the wrong settlement, and reverses that before anything else happens. It must then stand
+/// again.
 pub async fn cancel_by_mistake(country: &mut Country) -> Option<()> {
     let (bill, row) = cancel_any(country).await?;
     tokio::time::sleep(country.reaction_time()).await;
@@ -125,7 +128,8 @@ async fn cancel_any(country: &mut Country) -> Option<(Bill, Row)> {
     cancel_row(country, &bill, &row, &Conduct::TROUBLES).await.map(|row| (bill, row))
 }
 
-/// The hospital cancels a bill that its agency has recovered, in whole or in part. The donors get the rest back.
+/// The hospital cancels a bill that its agency has recovered, in whole or in part. The donors get the rest
+/// back.
 pub async fn cancel_recovered(country: &mut Country, bill: &Bill) -> Option<()> {
     let row = country.hospitals[bill.hospital?].rows.iter().rfind(|row| row.bill() == bill.number)?.clone();
     // Unlike the recovery, this refund refills the quotas.
@@ -137,8 +141,8 @@ pub async fn cancel_recovered(country: &mut Country, bill: &Bill) -> Option<()> 
     Some(())
 }
 
-/// A patient returns what was bought with aid that a restore has lost. The gateway must hold that, because the
-/// platform's answer would show the aid as cash.
+/// A patient returns what was bought with aid that a restore has lost. The gateway must hold that, because
+/// the platform's answer would show the aid as cash.
 pub async fn cancel_lost(country: &mut Country, settlement: &Row) {
     let bill = country.bill_mut(settlement.bill()).clone();
     country.story.subject = country.subject_of(&bill);
@@ -269,8 +273,8 @@ async fn reverse_row(
 
 /// Sends 2601 until it is answered.
 ///
-/// Only the first one may meet `refusals`. If a platform refused after it had been silent, nobody could tell whether the
-/// original stands, and the manual leaves that to people.
+/// Only the first one may meet `refusals`. If a platform refused after it had been silent, nobody could tell
+/// whether the original stands, and the manual leaves that to people.
 async fn reverse(
     country: &mut Country,
     bill: &Bill,
@@ -297,7 +301,8 @@ async fn reverse(
     }
 }
 
-/// Sends a message, with which the platform may have one of these troubles. Returns none if the outcome is unknown.
+/// Sends a message, with which the platform may have one of these troubles. Returns none if the outcome is
+/// unknown.
 async fn send(
     country: &mut Country,
     bill: &Bill,
@@ -348,8 +353,8 @@ fn change_rows(country: &mut Country, bill: &Bill, change: impl FnOnce(&mut Vec<
     }
 }
 
-/// Notes that a bill without aid has got it back: by the undoing of its refund where that is certain to work, and else perhaps from
-/// the quotas that the patient has now.
+/// Notes that a bill without aid has got it back: by the undoing of its refund where that is certain to work,
+/// and else perhaps from the quotas that the patient has now.
 pub fn note_raise(country: &mut Country, number: &str, aid: Fen) {
     if is_undoable(country, number, aid) || country.integrated().bills[number].new_payment.is_none() {
         return country.note_aid(number, aid);

@@ -18,9 +18,8 @@ pub fn outcome(transaction: &Transaction, answer: &Answer) -> Outcome {
     Decision::from_proto(decision(transaction, answer)).expect("a well-formed answer").outcome
 }
 
-/// The entries of the log as a watch streams them: without repeated answers, and without entries
-/// that have no others. Those that do not decode are left out, because the reference ledger reports
-/// them.
+/// The entries of the log as a watch streams them: without repeated answers, and without entries that have no
+/// others. Those that do not decode are left out, because the reference ledger reports them.
 pub fn entries(log: &Log) -> Vec<Entry> {
     let entries = log.values().filter_map(|record| {
         let (_, transactions) = record.batch.content().ok()?;

@@ -1,5 +1,4 @@
-//! Runs the ledger's own audit: on the reference ledger at intervals, and on every node's state at
-//! the end.
+//! Runs the ledger's own audit: on the reference ledger at intervals, and on every node's state at the end.
 
 use crate::sim::checker::Violations;
 use ledger::State;

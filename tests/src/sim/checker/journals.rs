@@ -18,8 +18,7 @@ pub struct AllowedGaps<'a> {
     pub streamed: BTreeSet<u64>,
 }
 
-/// Compares a journal with the log, up to the node's applied index. `read` returns the page from an
-/// index on.
+/// Compares a journal with the log, up to the node's applied index. `read` returns the page from an index on.
 pub fn check(
     name: &str,
     log: &Log,

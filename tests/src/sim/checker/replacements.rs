@@ -1,6 +1,7 @@
 //! Checks each replacement of a voter by the autopilot against what the simulation knows about the nodes.
 //!
-//! The simulated operator changes one voter at a time. So a change that both gives and takes a vote is the autopilot's.
+//! The simulated operator changes one voter at a time. So a change that both gives and takes a vote is the
+//! autopilot's.
 
 use super::Violations;
 use node::autopilot::AutopilotSettings;

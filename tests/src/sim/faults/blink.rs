@@ -1,4 +1,5 @@
-//! Disks that blink: they fail reads or writes for a few seconds, as when a storage path fails over. No stored byte changes.
+//! Disks that blink: they fail reads or writes for a few seconds, as when a storage path fails over. No
+//! stored byte changes.
 
 use super::{FaultInjector, millis};
 use crate::note;

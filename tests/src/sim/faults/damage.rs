@@ -1,5 +1,5 @@
-//! Faults that corrupt or delete the data of nodes: flipped bits, damaged logs, lost checkpoints, and disks that
-//! are lost or reverted.
+//! Faults that corrupt or delete the data of nodes: flipped bits, damaged logs, lost checkpoints, and disks
+//! that are lost or reverted.
 
 use super::FaultInjector;
 use crate::bad_sector;
@@ -41,8 +41,7 @@ impl FaultInjector {
         }
     }
 
-    /// Picks a node that the cluster can lose for good. Returns none while an earlier one has not
-    /// caught up.
+    /// Picks a node that the cluster can lose for good. Returns none while an earlier one has not caught up.
     fn pick_expendable(&self, preferred: Option<NodeId>, rng: &mut SmallRng) -> Option<NodeId> {
         let is_damaged = |node: &NodeId| {
             self.nodes
@@ -95,7 +94,8 @@ impl FaultInjector {
         }
     }
 
-    /// Flips a bit in a file of one node, or makes a bad sector there. The node may go on running if it scrubs its files.
+    /// Flips a bit in a file of one node, or makes a bad sector there. The node may go on running if it
+    /// scrubs its files.
     pub(super) async fn flip_bit(&self, rng: &mut SmallRng) {
         let Some(node) = self.pick_expendable(None, rng) else { return };
         if self.config.state.scrub_interval != SCRUB_INTERVAL || rng.random_ratio(1, 3) {
@@ -126,7 +126,8 @@ impl FaultInjector {
         self.record_damage(node, path, offset, FaultEffect::BitFlip);
     }
 
-    /// Cuts the power of all nodes, and damages most of their logs. Each committed entry stays intact on some node.
+    /// Cuts the power of all nodes, and damages most of their logs. Each committed entry stays intact on some
+    /// node.
     pub(super) async fn damage_logs(&self, rng: &mut SmallRng) {
         let Some((leader, _)) = self.nodes.leader_node() else { return };
         let committed = leader.state().applied().index();

@@ -1,4 +1,5 @@
-//! Faults that stay with a node for good, also through its restarts. A minority of the voters may have them all at once.
+//! Faults that stay with a node for good, also through its restarts. A minority of the voters may have them
+//! all at once.
 
 use super::{FaultInjector, LastingFault, millis};
 use crate::note;
@@ -33,7 +34,8 @@ pub enum NodeFault {
 }
 
 impl NodeFault {
-    /// Draws a fault. Those under which a leader's heartbeats go on are the most dangerous, and come more often.
+    /// Draws a fault. Those under which a leader's heartbeats go on are the most dangerous, and come more
+    /// often.
     pub fn pick(rng: &mut SmallRng) -> NodeFault {
         let hang = |part| NodeFault::Lasting(LastingFault::Hang(part));
         let faults = [
@@ -57,7 +59,8 @@ impl NodeFault {
 }
 
 impl FaultInjector {
-    /// Keeps a fault at a node until `is_over`. Links, clocks, full disks and downtimes must be healed afterwards.
+    /// Keeps a fault at a node until `is_over`. Links, clocks, full disks and downtimes must be healed
+    /// afterwards.
     pub async fn keep_faulty(
         &self,
         node: NodeId,

@@ -45,7 +45,8 @@ impl SimNode {
         self.node.is_some() && self.is_intact()
     }
 
-    /// Returns true if the node is not leaving, and has no damage that could still stop it or keep it from voting.
+    /// Returns true if the node is not leaving, and has no damage that could still stop it or keep it from
+    /// voting.
     pub fn is_intact(&self) -> bool {
         !(self.lost || self.leaving || self.lost_data || self.damaged) && self.flips.is_empty()
     }

@@ -1,7 +1,7 @@
 //! The autopilot in a simulation. In some seeds it is on from the start, and each replacement is checked.
 //!
-//! When all faults are over, a voter of the sound cluster dies. It must be replaced in time, with short pauses only. It
-//! must stay a learner when it comes back, and the lead must go to the preferred node.
+//! When all faults are over, a voter of the sound cluster dies. It must be replaced in time, with short
+//! pauses only. It must stay a learner when it comes back, and the lead must go to the preferred node.
 
 use super::{RECOVERY_TIMEOUT, SUPERVISE_INTERVAL, Simulation};
 use crate::note;
@@ -23,7 +23,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The longest time for a payment, from the death of a voter until its replacement and the return of the lead.
+/// The longest time for a payment, from the death of a voter until its replacement and the return of the
+/// lead.
 const MAX_PAUSE: Duration = Duration::from_secs(3);
 /// The time that the autopilot may need beyond those in its settings, for an election and for its samples.
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
@@ -107,7 +108,8 @@ impl Simulation {
         machine.run(async move { service.set_autopilot(request).await.is_ok() }).await == Some(true)
     }
 
-    /// Checks a replacement in the sound cluster, and then turns the autopilot off, so that the log comes to rest.
+    /// Checks a replacement in the sound cluster, and then turns the autopilot off, so that the log comes to
+    /// rest.
     pub(super) async fn check_autopilot(&self) {
         let Some(times) = self.injector.config.autopilot else { return };
         self.set_autopilot(None).await;
@@ -190,8 +192,8 @@ impl Simulation {
         }
     }
 
-    /// Makes payments at these nodes until the leader's status meets a condition, and returns that status. Returns none
-    /// after `limit`, and fails if a payment is slow.
+    /// Makes payments at these nodes until the leader's status meets a condition, and returns that status.
+    /// Returns none after `limit`, and fails if a payment is slow.
     async fn pay_until(
         &self,
         nodes: &[NodeId],

@@ -1,6 +1,8 @@
-//! The check of a blink: after disks have failed for a few seconds, payments go on, and no node has given up any data.
+//! The check of a blink: after disks have failed for a few seconds, payments go on, and no node has given up
+//! any data.
 //!
-//! It runs when the cluster has recovered from all other faults, because only then is every repair a wrong one.
+//! It runs when the cluster has recovered from all other faults, because only then is every repair a wrong
+//! one.
 
 use super::Simulation;
 use super::liveness::LIVENESS_BOUND;

@@ -1,5 +1,4 @@
-//! The liveness check: while a quorum of healthy voters can talk, each payment is answered within a
-//! bound.
+//! The liveness check: while a quorum of healthy voters can talk, each payment is answered within a bound.
 //!
 //! It runs when the cluster has recovered from all other faults, because only then is it certain which
 //! nodes are healthy. One lasting fault strikes, mostly the leader, and stays until all payments are
@@ -85,7 +84,8 @@ impl Simulation {
         (is_settled && healthy.len() * 2 > status.voters.len()).then_some(healthy)
     }
 
-    /// Sends a payment to one of these nodes after another. Returns the time until its answer, if that is within the bound.
+    /// Sends a payment to one of these nodes after another. Returns the time until its answer, if that is
+    /// within the bound.
     pub(super) async fn pay(&self, nodes: &[NodeId], first_node: usize, bound: Duration) -> Option<Duration> {
         let clients = &self.clients;
         let started = Instant::now();

@@ -1,5 +1,6 @@
-//! Liveness mode: when the random faults end, only a majority of the voters is healed, with the links among them. The others keep
-//! what has happened to them, and each gets a fault for good. Payments at the healed voters must be decided all the same.
+//! Liveness mode: when the random faults end, only a majority of the voters is healed, with the links among
+//! them. The others keep what has happened to them, and each gets a fault for good. Payments at the healed
+//! voters must be decided all the same.
 
 use super::Simulation;
 use super::liveness::{LIVENESS_BOUND, Liveness};
@@ -93,7 +94,8 @@ impl Simulation {
         core.iter().for_each(|node| self.nodes().heal(*node));
     }
 
-    /// Reports that nothing is decided, unless an earlier change of the voters has taken effect, and has cost the majority.
+    /// Reports that nothing is decided, unless an earlier change of the voters has taken effect, and has cost
+    /// the majority.
     fn report_standstill(&self, core: &[NodeId], faults: &[(NodeId, NodeFault)]) {
         let has_majority = |status: &RaftStatus| {
             !status.joint

@@ -1,5 +1,4 @@
-//! Background tasks of a simulation. They restart nodes, read journals and digests, and watch the
-//! entries.
+//! Background tasks of a simulation. They restart nodes, read journals and digests, and watch the entries.
 
 use super::{JOURNAL_PAGE_BYTES, SUPERVISE_INTERVAL, Simulation, WatchedStream};
 use crate::note;
@@ -270,8 +269,7 @@ impl Simulation {
                     this.add_to_stream(stream_index, response);
                 }
             };
-            // The time limit applies on the node's machine. Otherwise two streams could add the
-            // same entries.
+            // The time limit applies on the node's machine. Otherwise two streams could add the same entries.
             machine.run(tokio::time::timeout(duration, watching)).await;
         }
     }

@@ -1,5 +1,5 @@
-//! The check of a slow cluster: while all disks are slow, the leader stays, payments are answered, and a killed
-//! leader is replaced.
+//! The check of a slow cluster: while all disks are slow, the leader stays, payments are answered, and a
+//! killed leader is replaced.
 //!
 //! Like the liveness check, it runs when the cluster has recovered from all other faults.
 

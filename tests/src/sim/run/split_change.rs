@@ -1,8 +1,9 @@
-//! The check of a membership change during a partition: a voter that loses data afterwards must wait for those that have it.
+//! The check of a membership change during a partition: a voter that loses data afterwards must wait for
+//! those that have it.
 //!
-//! A bare quorum, the *witnesses*, acknowledges a payment. Only one side of the partition knows of the change. Then all
-//! nodes lose their power, and one witness loses the payment. It starts together with the other side, long before the
-//! remaining witnesses. The usual checkers notice if the payment is gone.
+//! A bare quorum, the *witnesses*, acknowledges a payment. Only one side of the partition knows of the
+//! change. Then all nodes lose their power, and one witness loses the payment. It starts together with the
+//! other side, long before the remaining witnesses. The usual checkers notice if the payment is gone.
 //!
 //! Random faults hardly ever meet in this order, so the check runs when the cluster has recovered from those.
 

@@ -1,5 +1,5 @@
-//! A connection to PostgreSQL or MySQL. Everything that it does has a timeout. A statement that it gives up is cancelled at
-//! the server, so that it holds no locks.
+//! A connection to PostgreSQL or MySQL. Everything that it does has a timeout. A statement that it gives up
+//! is cancelled at the server, so that it holds no locks.
 
 mod mysql;
 mod mysql_tunnel;
@@ -19,7 +19,8 @@ use program::message;
 use std::fmt::Display;
 use std::time::Duration;
 
-/// The timeout of an attempt to cancel a statement. It is short, because the server may be the one that hangs.
+/// The timeout of an attempt to cancel a statement. It is short, because the server may be the one that
+/// hangs.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The value for a `?` of a statement.
@@ -190,11 +191,13 @@ impl Connection {
         }
     }
 
-    /// Begins a transaction. Nothing is committed before [`Connection::commit`], even if the server rolls back meanwhile.
+    /// Begins a transaction. Nothing is committed before [`Connection::commit`], even if the server rolls
+    /// back meanwhile.
     pub async fn begin(&mut self) -> Result<()> {
         match self.dialect() {
             Dialect::Postgresql => self.script(postgresql::BEGIN).await,
-            // After `START TRANSACTION` and a deadlock, each remaining statement of a procedure would commit by itself.
+            // After `START TRANSACTION` and a deadlock, each remaining statement of a procedure would commit
+            // by itself.
             Dialect::Mysql => self.script("SET autocommit = 0").await,
         }
     }
@@ -268,7 +271,8 @@ impl Connection {
         Ok(outcome?)
     }
 
-    /// Cancels the running statement, and closes the connection. A pooler forwards the cancellation only in this order.
+    /// Cancels the running statement, and closes the connection. A pooler forwards the cancellation only in
+    /// this order.
     async fn give_up(&mut self) {
         self.canceller.cancel().await;
         self.driver = None;

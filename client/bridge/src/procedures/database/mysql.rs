@@ -33,8 +33,8 @@ struct Address {
 
 pub(super) struct MysqlCanceller {
     address: Address,
-    /// The id of the session, and the address and port from which the server sees it come. After a restart or a failover,
-    /// the id alone may be that of somebody else.
+    /// The id of the session, and the address and port from which the server sees it come. After a restart or
+    /// a failover, the id alone may be that of somebody else.
     session: Option<(u64, String)>,
     tunnel: Option<AbortHandle>,
 }
@@ -67,7 +67,8 @@ impl Address {
 }
 
 impl MysqlCanceller {
-    /// Ends the whole session, because a procedure's handler could catch the end of a statement. That needs no privilege.
+    /// Ends the whole session, because a procedure's handler could catch the end of a statement. That needs
+    /// no privilege.
     pub(super) async fn cancel(&self) -> Result<()> {
         self.tunnel.iter().for_each(AbortHandle::abort);
         let Some((id, origin)) = &self.session else { return Ok(()) };
@@ -80,7 +81,8 @@ impl MysqlCanceller {
     }
 }
 
-/// Fails for a server without `JSON_TABLE`, such as MySQL 5.7. Servers that imitate MySQL may name any version.
+/// Fails for a server without `JSON_TABLE`, such as MySQL 5.7. Servers that imitate MySQL may name any
+/// version.
 async fn check_sql(connection: &mut Conn) -> Result<()> {
     let sql = "SELECT item FROM JSON_TABLE('[1]', '$[*]' COLUMNS (item BIGINT PATH '$')) AS given";
     match connection.query_drop(sql).await {
@@ -126,9 +128,11 @@ impl MysqlDriver {
         // The server may be set to ignore the character set of the login.
         driver.script("SET NAMES utf8mb4 COLLATE utf8mb4_general_ci").await?;
         driver.script("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED").await?;
-        // The server may have other defaults, under which a statement outside a transaction is never committed.
+        // The server may have other defaults, under which a statement outside a transaction is never
+        // committed.
         driver.script("SET SESSION autocommit = 1, completion_type = 'NO_CHAIN'").await?;
-        // The server ends the transaction of a bridge that hangs. A bridge that runs is never idle for so long.
+        // The server ends the transaction of a bridge that hangs. A bridge that runs is never idle for so
+        // long.
         let limits = "SET SESSION innodb_lock_wait_timeout = ?, lock_wait_timeout = ?, wait_timeout = ?";
         let seconds = settings.timeout().as_secs_f64().ceil() as i64;
         driver

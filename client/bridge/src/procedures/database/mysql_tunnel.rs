@@ -1,8 +1,9 @@
 //! TLS for MariaDB and MySQL with our own check of the server's certificate.
 //!
-//! mysql_async takes no verifier, and its own refuses the certificates that these servers usually have. So it talks to a Unix
-//! socket of this process, and the tunnel asks the server for TLS in its place. That request is one more packet of the login,
-//! so the tunnel renumbers the packets until the login has ended. From then on, it copies bytes.
+//! mysql_async takes no verifier, and its own refuses the certificates that these servers usually have. So it
+//! talks to a Unix socket of this process, and the tunnel asks the server for TLS in its place. That request
+//! is one more packet of the login, so the tunnel renumbers the packets until the login has ended. From then
+//! on, it copies bytes.
 
 use super::{connection_error, database_error};
 use crate::error::Result;
@@ -108,7 +109,8 @@ impl TunnelListener {
     }
 }
 
-/// Switches to TLS, and passes the packets of the login on. Nothing of user or password leaves before the server is verified.
+/// Switches to TLS, and passes the packets of the login on. Nothing of user or password leaves before the
+/// server is verified.
 async fn log_in(
     driver: &mut UnixStream,
     mut server: TcpStream,

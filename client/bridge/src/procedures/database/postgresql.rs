@@ -1,7 +1,7 @@
 //! The driver for PostgreSQL.
 //!
-//! A pooler such as PgBouncer may give each transaction another session. So statements have no names, and all settings end
-//! with their transaction.
+//! A pooler such as PgBouncer may give each transaction another session. So statements have no names, and all
+//! settings end with their transaction.
 
 use super::postgresql_cancel::PostgresqlCanceller;
 use super::{
@@ -80,7 +80,8 @@ fn limits(timeout: Duration) -> String {
     )
 }
 
-/// True if a transaction is open after a script. The library does not pass on what the server says about that.
+/// True if a transaction is open after a script. The library does not pass on what the server says about
+/// that.
 fn leaves_transaction_open(script: &str, was_open: bool) -> bool {
     script.split(';').map(str::trim).fold(was_open, |is_open, statement| match statement {
         "COMMIT" | "ROLLBACK" => false,

@@ -1,6 +1,8 @@
-//! Cancels a statement in PostgreSQL, and leaves it to the server to close the connection of the cancel request.
+//! Cancels a statement in PostgreSQL, and leaves it to the server to close the connection of the cancel
+//! request.
 //!
-//! The library hangs up as soon as it has sent the request. PgBouncer may then drop it, and its version 1.18 crashes.
+//! The library hangs up as soon as it has sent the request. PgBouncer may then drop it, and its version 1.18
+//! crashes.
 
 use super::connection_error;
 use crate::error::Result;
@@ -24,8 +26,8 @@ pub(super) struct PostgresqlCanceller {
 }
 
 impl PostgresqlCanceller {
-    /// Sends the request to each address of the host, because the library does not say which one has the session. The
-    /// others ignore it.
+    /// Sends the request to each address of the host, because the library does not say which one has the
+    /// session. The others ignore it.
     pub(super) async fn cancel(&self) -> Result<()> {
         let addresses = lookup_host((self.host.as_str(), self.port)).await;
         let addresses = addresses.map_err(|error| connection_error(&error))?;
@@ -46,7 +48,8 @@ impl PostgresqlCanceller {
     }
 }
 
-/// A stream whose shutdown only waits until the other side has closed it, or a TLS connector that makes such streams.
+/// A stream whose shutdown only waits until the other side has closed it, or a TLS connector that makes such
+/// streams.
 struct PassiveClose<T>(T);
 
 impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for PassiveClose<S> {
@@ -62,7 +65,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for PassiveClose<S> {
         Pin::new(&mut self.0).poll_flush(context)
     }
 
-    /// A cancel request has no answer, so the read ends with the connection. It does not matter whether that ends cleanly.
+    /// A cancel request has no answer, so the read ends with the connection. It does not matter whether that
+    /// ends cleanly.
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.poll_read(context, &mut ReadBuf::new(&mut [0])).map(|_| Ok(()))
     }

@@ -9,7 +9,8 @@ use serde_json::Value;
 
 /// The size of a batch of rows at which its statement is sent. Servers take at least 16 MiB by default.
 const MAX_STATEMENT_BYTES: usize = 1 << 20;
-/// The numbers of rows in MySQL's statements with `VALUES`. Each number needs a prepared statement for each table.
+/// The numbers of rows in MySQL's statements with `VALUES`. Each number needs a prepared statement for each
+/// table.
 const BATCH_SIZES: [usize; 3] = [128, 8, 1];
 
 /// The type of a column.

@@ -1,4 +1,5 @@
-//! Plays every guard against every kind of table, in csv and in xlsx. The rows are made from the declaration alone.
+//! Plays every guard against every kind of table, in csv and in xlsx. The rows are made from the declaration
+//! alone.
 
 use super::open;
 use crate::kinds::{ALL, COMMON};
@@ -15,7 +16,8 @@ struct Sample {
 }
 
 impl Sample {
-    /// A row for each of these keys. Of the columns that may stand for a part of the key, it has only the first.
+    /// A row for each of these keys. Of the columns that may stand for a part of the key, it has only the
+    /// first.
     fn new(kind: &'static Kind<'static>, keys: &[u32]) -> Sample {
         let is_other_key = |column: &Column| kind.key.iter().any(|names| names[1..].contains(&column.en));
         let columns: Vec<Column> =
@@ -71,7 +73,8 @@ impl Sample {
         book.save_to_buffer().expect("a workbook")
     }
 
-    /// What becomes of each row of a file, and the number of totals and notes; or the error for the whole file.
+    /// What becomes of each row of a file, and the number of totals and notes; or the error for the whole
+    /// file.
     fn verdicts_of(&self, file: &[u8]) -> String {
         let table = match open(file, self.kind) {
             Ok(table) => table,
@@ -192,7 +195,8 @@ fn unread_columns_hide_nothing(two: &Sample) {
 fn no_rounded_id_is_read(two: &Sample) {
     let is_former = |column: &Column| column.en == crate::kinds::FORMER.number;
     for column in [two.of_type(ColumnType::Id), two.of_type(ColumnType::Document)].concat() {
-        // A former document that cannot be read must hold back the person's other rows, so the update reads it itself.
+        // A former document that cannot be read must hold back the person's other rows, so the update reads
+        // it itself.
         if is_former(&column) {
             continue;
         }

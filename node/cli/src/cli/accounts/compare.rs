@@ -1,4 +1,5 @@
-//! `gongji accounts compare`: sorts the rows of the book and of the ledger together, and goes through them by person.
+//! `gongji accounts compare`: sorts the rows of the book and of the ledger together, and goes through them by
+//! person.
 
 mod later;
 mod spent;
@@ -172,8 +173,8 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     Ok(exit)
 }
 
-/// Adds the total of each account to the sorter. With `as_of`, it also adds the opposite of each later posting, so that
-/// a person's rows add up to the total at that index. Returns the index of the comparison.
+/// Adds the total of each account to the sorter. With `as_of`, it also adds the opposite of each later
+/// posting, so that a person's rows add up to the total at that index. Returns the index of the comparison.
 async fn add_ledger(
     client: &Client,
     scope: &Scope,

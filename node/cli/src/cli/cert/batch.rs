@@ -1,7 +1,7 @@
 //! `gongji cert sign-batch`: issues all certificates of a deployment at once.
 //!
-//! Each line of `requests.txt` has the file of a request, the name for its certificate, and the file's SHA-256. So one
-//! fingerprint, that of the list, covers all keys and names.
+//! Each line of `requests.txt` has the file of a request, the name for its certificate, and the file's
+//! SHA-256. So one fingerprint, that of the list, covers all keys and names.
 
 use super::{open_authority, rights_of};
 use crate::cli_error::{CliError, Exit, from_issue_error};

@@ -1,4 +1,5 @@
-//! `gongji cluster init`: forms a cluster, and adds the members that it lacks. It goes on where an earlier run has ended.
+//! `gongji cluster init`: forms a cluster, and adds the members that it lacks. It goes on where an earlier
+//! run has ended.
 
 use super::Operator;
 use crate::cli_error::{CliError, Exit};

@@ -2,7 +2,8 @@
 
 use std::collections::HashMap;
 
-/// Replaces each id with a number. The same id gets the same number, so that lines about it can still be matched.
+/// Replaces each id with a number. The same id gets the same number, so that lines about it can still be
+/// matched.
 #[derive(Default)]
 pub(super) struct Mask {
     numbers: HashMap<String, usize>,

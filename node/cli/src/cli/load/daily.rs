@@ -1,7 +1,8 @@
 //! `gongji load daily`: loads the exports that are put into a folder, and tells the ledger of failures.
 //!
-//! The [`folder`] holds the whole state of the job, so a run may be killed at any time. Each [`export`] is loaded by the
-//! [`command`] that a person would run for it. [`reporter`] is the job's own connection to the ledger.
+//! The [`folder`] holds the whole state of the job, so a run may be killed at any time. Each [`export`] is
+//! loaded by the [`command`] that a person would run for it. [`reporter`] is the job's own connection to the
+//! ledger.
 
 mod command;
 mod export;

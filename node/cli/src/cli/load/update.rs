@@ -14,10 +14,12 @@ use std::path::{Path, PathBuf};
 
 #[derive(Debug, clap::Args)]
 pub struct UpdateArgs {
-    /// Make the ledger say what the file says: status, kind of insurance, area, retirement, termination and death
+    /// Make the ledger say what the file says: status, kind of insurance, area, retirement, termination and
+    /// death
     #[arg(long)]
     pub update: bool,
-    /// With --update: leave out the persons whom no agency has enrolled. With externally held accounts, they always are
+    /// With --update: leave out the persons whom no agency has enrolled. With externally held accounts, they
+    /// always are
     #[arg(long, requires = "update")]
     known_only: bool,
     /// With --update: list and count the changes, and send nothing

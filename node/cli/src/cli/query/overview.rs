@@ -1,4 +1,5 @@
-//! `gongji query overview`: one page for the questions that a person asks at a counter. All amounts are answers of the ledger.
+//! `gongji query overview`: one page for the questions that a person asks at a counter. All amounts are
+//! answers of the ledger.
 
 use super::records::Record;
 use super::{
@@ -20,8 +21,8 @@ pub struct OverviewArgs {
     /// The person's UUID
     #[arg(required_unless_present = "person_key", conflicts_with = "person_key")]
     person: Option<String>,
-    /// The file with the pseudonymisation key. The identity number is then read from the standard input, and stays on
-    /// this machine
+    /// The file with the pseudonymisation key. The identity number is then read from the standard input, and
+    /// stays on this machine
     #[arg(long, value_name = "FILE")]
     person_key: Option<PathBuf>,
     /// The institution that would send the bill [default: any in the person's area]
@@ -55,8 +56,8 @@ pub(super) const AID: [&str; 6] = ["payment", "at", "beneficiary", "institution"
 const BOOKING: [&str; 6] = ["at", "kind", "credit_kind", "debit_reason", "amount", "reference"];
 const APPLICATION: [&str; 6] = ["application", "made_at", "relation", "amount", "state", "reason"];
 
-/// With `--person-key`, reads an identity number from the standard input and fills in its id. Refuses an identity number
-/// in place of an id, so that it never reaches a node. Returns the key that it has used.
+/// With `--person-key`, reads an identity number from the standard input and fills in its id. Refuses an
+/// identity number in place of an id, so that it never reaches a node. Returns the key that it has used.
 pub(super) fn resolve_person(what: &mut What) -> Result<Option<PersonKey>, CliError> {
     let mut used_key = None;
     let person = match what {

@@ -161,8 +161,8 @@ impl Difference {
     }
 }
 
-/// The other side's rows, in the order of their ids. A refund may have the id of its payment. An id may have several rows:
-/// a payment is refunded in parts, or a bill is paid again after its refund.
+/// The other side's rows, in the order of their ids. A refund may have the id of its payment. An id may have
+/// several rows: a payment is refunded in parts, or a bill is paid again after its refund.
 #[derive(Clone, Debug, Default)]
 pub struct TheirRows(Vec<TheirRow>);
 
@@ -419,7 +419,8 @@ impl ComparisonResult {
 /// The fewest characters of an id that a platform gives to a settlement.
 const MIN_PLATFORM_ID_LENGTH: usize = 8;
 
-/// True for an id of the ledger or of an institution, and false for a date that a spreadsheet has made from one.
+/// True for an id of the ledger or of an institution, and false for a date that a spreadsheet has made from
+/// one.
 fn is_id(column: &str, text: &str) -> bool {
     let letters =
         |text: &str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:".contains(&byte));

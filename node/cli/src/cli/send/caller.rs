@@ -1,7 +1,7 @@
 //! Finds the caller of a transaction from the certificates and the fields.
 //!
-//! The choice does not depend on the ledger's state. The ledger remembers a request id for each caller, so the same
-//! command must have the same caller when it is run again.
+//! The choice does not depend on the ledger's state. The ledger remembers a request id for each caller, so
+//! the same command must have the same caller when it is run again.
 
 use crate::cli_error::CliError;
 use client::trust::{Job, Name, Office};

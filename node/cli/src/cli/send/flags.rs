@@ -282,7 +282,8 @@ fn argument(field: &'static Field) -> Arg {
         argument = argument.action(ArgAction::Append).value_delimiter(',').help(help);
     }
     match &field.form {
-        // An empty text may be a variable of the shell that was not set. It must not pass for a field that is left out.
+        // An empty text may be a variable of the shell that was not set. It must not pass for a field that is
+        // left out.
         Form::Text => {
             argument.value_name("TEXT").value_parser(NonEmptyStringValueParser::new().map(Value::from))
         }

@@ -1,5 +1,5 @@
-//! A transaction replaces a setting as a whole. This module fills in the fields that a command has not named, so that
-//! they keep their values.
+//! A transaction replaces a setting as a whole. This module fills in the fields that a command has not named,
+//! so that they keep their values.
 
 use super::flags::{Call, format_value};
 use super::kept::kept_fields;
@@ -15,7 +15,8 @@ const REQUIRED_BOOL_FLAGS: [(&str, &str); 2] = [("set_retired", "retired"), ("se
 /// Returns the call with all fields of its setting, and lists the changes on the standard error.
 ///
 /// # Errors
-/// The present values cannot be read, a choice is left open, or a version for a later date would undo the change.
+/// The present values cannot be read, a choice is left open, or a version for a later date would undo the
+/// change.
 pub async fn complete(client: &Client, mut call: Call) -> Result<Call, CliError> {
     if let Some((_, flag)) = REQUIRED_BOOL_FLAGS
         .iter()

@@ -1,7 +1,7 @@
 //! Restarts a node after it has found damaged data, because the recovery at a start repairs it.
 //!
-//! The process replaces itself by the same program (`exec`). Nothing of the damaged state stays in memory, and the process
-//! keeps its id, its output and its place in systemd.
+//! The process replaces itself by the same program (`exec`). Nothing of the damaged state stays in memory,
+//! and the process keeps its id, its output and its place in systemd.
 
 use node::host::fault::Fault;
 use node::offline::data_dir::Expected;
@@ -49,8 +49,8 @@ impl Restart {
         }
     }
 
-    /// Restarts if the fault is damage. Returns the fault if it is another one, or if the last restart has not repaired it.
-    /// `addresses` is none if the node did not get as far as listening.
+    /// Restarts if the fault is damage. Returns the fault if it is another one, or if the last restart has
+    /// not repaired it. `addresses` is none if the node did not get as far as listening.
     pub(super) fn restart_if_corrupt(&self, fault: Fault, addresses: Option<[SocketAddr; 3]>) -> Fault {
         let Fault::Corrupt { place, what, .. } = &fault else { return fault };
         let damage = format!("{place}\n{what}");
@@ -72,8 +72,8 @@ impl Restart {
     }
 }
 
-/// The path of the program that runs. A package may have replaced or removed its file, and a repair must not upgrade the
-/// node. The ordinary path is preferred, because the process is named after it.
+/// The path of the program that runs. A package may have replaced or removed its file, and a repair must not
+/// upgrade the node. The ordinary path is preferred, because the process is named after it.
 fn running_program() -> PathBuf {
     env::current_exe().ok().filter(|path| path.exists()).unwrap_or_else(|| "/proc/self/exe".into())
 }

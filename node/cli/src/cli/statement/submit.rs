@@ -1,5 +1,4 @@
-//! `gongji statement submit`: confirms, disputes and pays the lines that somebody has marked in a
-//! statement.
+//! `gongji statement submit`: confirms, disputes and pays the lines that somebody has marked in a statement.
 
 mod totals;
 

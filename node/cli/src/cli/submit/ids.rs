@@ -237,7 +237,8 @@ impl RequestIds {
         key: &LineKey,
         refused: &Refused,
     ) -> Result<bool, CliError> {
-        // A refusal of an id from this run stands. If such an id has expired, a clock is wrong, and a new id would not help.
+        // A refusal of an id from this run stands. If such an id has expired, a clock is wrong, and a new id
+        // would not help.
         if !self.is_from_earlier_run(refused.request_id) {
             return Ok(false);
         }
@@ -261,7 +262,8 @@ impl RequestIds {
     }
 }
 
-/// Opens or creates the file of ids at `path`, which belongs to `file`, and locks it. Returns it with its whole lines.
+/// Opens or creates the file of ids at `path`, which belongs to `file`, and locks it. Returns it with its
+/// whole lines.
 fn lock_and_read(file: &Path, path: &Path) -> Result<(File, String), CliError> {
     let place = path.display();
     let existed = path.exists();

@@ -48,7 +48,8 @@ fn outcome(export: &ExportStatus) -> String {
     }
 }
 
-/// Names the office whose last success is the oldest, and those that have failed. None if no office exports the table.
+/// Names the office whose last success is the oldest, and those that have failed. None if no office exports
+/// the table.
 fn summary(table: &str, exports: &[&ExportStatus]) -> Option<String> {
     let oldest = exports.iter().min_by_key(|export| export.succeeded_at.map(|at| at.seconds))?;
     let line = tr!(

@@ -76,7 +76,8 @@ async fn pass(
     }
 }
 
-/// The nation's desk with a closing that waits. It rests on no record, so its approval needs no answer of the ledger.
+/// The nation's desk with a closing that waits. It rests on no record, so its approval needs no answer of the
+/// ledger.
 struct Closing {
     ledger: Ledger,
     desk: DeskProcess,

@@ -1,7 +1,7 @@
 //! The desk opens the store of every release before it.
 //!
-//! `tests/releases/desk/` has an archive for each release: a store, and its items as that desk has shown them. The ignored
-//! test at the end adds that of a new release.
+//! `tests/releases/desk/` has an archive for each release: a store, and its items as that desk has shown
+//! them. The ignored test at the end adds that of a new release.
 
 use super::browser::path_of;
 use super::ledger::Ledger;

@@ -13,7 +13,8 @@ use std::time::UNIX_EPOCH;
 const BILL: &str = "S1";
 const HOUR_MS: i64 = 3_600_000;
 
-/// A ledger in which the bill has aid, and a gateway with a certificate of this name. Its platform accepts everything.
+/// A ledger in which the bill has aid, and a gateway with a certificate of this name. Its platform accepts
+/// everything.
 async fn start(clock: Clock, name: &str) -> (Secured, GatewayProcess) {
     let secured = Secured::with_clock(clock).await;
     let cluster = &secured.cluster;

@@ -89,7 +89,8 @@ impl CaseStep {
     }
 }
 
-/// The money that a province's book has frozen and unfrozen for an empty account. It has spent the difference.
+/// The money that a province's book has frozen and unfrozen for an empty account. It has spent the
+/// difference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProvinceSpent {
     /// The province.

@@ -19,11 +19,12 @@ pub(crate) struct OpenedJournal {
 
 /// Opens all segments.
 ///
-/// The records after MARK are verified now. Older segments are verified by their lengths, and by their content when they
-/// are read. A message is added to `torn_ends` for each torn write, and to `repairs` for each repair.
+/// The records after MARK are verified now. Older segments are verified by their lengths, and by their
+/// content when they are read. A message is added to `torn_ends` for each torn write, and to `repairs` for
+/// each repair.
 ///
-/// MARK is written before the checkpoint at `applied`. If it ends earlier, it may be an older copy or be missing, so each
-/// index in between that has no record counts as a gap.
+/// MARK is written before the checkpoint at `applied`. If it ends earlier, it may be an older copy or be
+/// missing, so each index in between that has no record counts as a gap.
 pub(crate) fn open_all(
     dir: &Path,
     applied: u64,

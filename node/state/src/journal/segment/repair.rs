@@ -105,8 +105,8 @@ impl SegmentScrub {
         Ok(ScrubStep::Read(self.offset - from))
     }
 
-    /// Writes as few of a peer's records over the damage as it takes to reach an intact record. Returns false if they do
-    /// not fit.
+    /// Writes as few of a peer's records over the damage as it takes to reach an intact record. Returns false
+    /// if they do not fit.
     pub(crate) fn repair(&mut self, peer_bytes: &[u8]) -> Result<bool, Fault> {
         let Some(segment) = self.damaged.clone() else { return Ok(false) };
         let offset = self.offset;
@@ -150,7 +150,8 @@ impl JournalFiles {
         self.gaps.read().iter().find(|gap| gap.contains(index)).map(|gap| gap.last)
     }
 
-    /// Returns about `max_bytes` of stored records from an index on. They end before a gap, and before damage.
+    /// Returns about `max_bytes` of stored records from an index on. They end before a gap, and before
+    /// damage.
     pub(crate) fn read_for_peer(&self, from: u64, max_bytes: usize) -> Result<Vec<u8>, Fault> {
         let backfills = self.backfills();
         let next_gap = self.unfilled_gaps(&backfills).into_iter().find(|gap| gap.last >= from);

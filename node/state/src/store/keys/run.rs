@@ -1,4 +1,5 @@
-//! A run (SSTable): an immutable file of sorted keys and tombstones, with an index of two levels and a Bloom filter.
+//! A run (SSTable): an immutable file of sorted keys and tombstones, with an index of two levels and a Bloom
+//! filter.
 //!
 //! ```text
 //! "GJKEYS02" | blocks of keys, and after each 128 their index | top index: the index of the indexes | filter | footer
@@ -155,7 +156,8 @@ impl Run {
             return Err(corrupt(path, bytes, "it is cut short"));
         }
 
-        // The footer gives the offset and the size of the top index and the filter, which must end where it begins.
+        // The footer gives the offset and the size of the top index and the filter, which must end where it
+        // begins.
         let mut footer = [0; FOOTER_BYTES];
         let end = bytes - FOOTER_BYTES as u64;
         read_at(&file, path, &mut footer, end)?;
@@ -260,8 +262,8 @@ impl Run {
         })
     }
 
-    /// Verifies an index and its blocks on the disk, and returns their size. After the last index, it verifies the top
-    /// index, and returns none.
+    /// Verifies an index and its blocks on the disk, and returns their size. After the last index, it
+    /// verifies the top index, and returns none.
     pub(super) fn verify_index(&self, index: usize) -> Result<Option<u64>, Fault> {
         let Some(entry) = entries(&self.top_index).get(index) else {
             let file = self.file.try_clone().map_err(|e| Fault::io("read file", &self.path, e))?;
@@ -357,7 +359,8 @@ impl Cursor {
         self.decode().ok_or_else(|| corrupt(&self.run.path, 0, "a block is damaged"))
     }
 
-    /// Decodes the next key of the block, which shares a prefix with the previous one. Returns none if it is damaged.
+    /// Decodes the next key of the block, which shares a prefix with the previous one. Returns none if it is
+    /// damaged.
     fn decode(&mut self) -> Option<()> {
         let [shared, suffix_len, rest @ ..] = &self.block[self.block_offset..] else { return None };
         let start = usize::from(shared & !TOMBSTONE_BIT);

@@ -59,7 +59,8 @@ pub(crate) fn merge(inputs: &[PathBuf], output: &Path, steps: &Steps) -> Result<
     writer.finish()
 }
 
-/// Verifies all checksums of a run, and makes it durable, because its writer may have been stopped before its sync.
+/// Verifies all checksums of a run, and makes it durable, because its writer may have been stopped before its
+/// sync.
 pub(crate) fn verify(path: &Path, steps: &Steps) -> Result<(), Fault> {
     let run = Run::open(path, UNLISTED)?;
     let mut index = 0;

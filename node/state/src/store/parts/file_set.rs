@@ -1,6 +1,7 @@
 //! The numbered files in a folder of parts or pages, and how much of each is live.
 //!
-//! Bytes are *live* while a page or the list of pages refers to them, and *stale* afterwards. Compaction reclaims stale bytes.
+//! Bytes are *live* while a page or the list of pages refers to them, and *stale* afterwards. Compaction
+//! reclaims stale bytes.
 
 use crate::files;
 use host::fault::Fault;
@@ -146,8 +147,8 @@ impl FileSet {
         }
     }
 
-    /// The files to compact: those that are mostly stale, and the smallest ones if there are too many. There are none
-    /// while small files are few, and stale bytes take little space.
+    /// The files to compact: those that are mostly stale, and the smallest ones if there are too many. There
+    /// are none while small files are few, and stale bytes take little space.
     pub(super) fn compaction_candidates(&self) -> BTreeSet<u64> {
         let total_bytes: u64 = self.files.values().map(|entry| entry.bytes).sum();
         let live_bytes: u64 = self.files.values().map(|entry| entry.live).sum();

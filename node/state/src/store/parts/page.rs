@@ -73,7 +73,8 @@ pub(super) fn rows(mut page: &[u8]) -> impl Iterator<Item = (&[u8], &[u8; ROW_BY
     })
 }
 
-/// The location of a page on disk. The page covers all names from its first one up to the first one of the next page.
+/// The location of a page on disk. The page covers all names from its first one up to the first one of the
+/// next page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Page {
     /// The lower bound of the page's names. It is empty for the first page, and need not be the name of an

@@ -1,7 +1,8 @@
-//! Peer repair of parts: finds a damaged part, fetches an intact copy from another node, and writes it in place.
+//! Peer repair of parts: finds a damaged part, fetches an intact copy from another node, and writes it in
+//! place.
 //!
-//! Writing over the damaged bytes repairs all hard links of the file at once, and serves all its readers. A crash during the
-//! write leaves the part damaged, as it was before.
+//! Writing over the damaged bytes repairs all hard links of the file at once, and serves all its readers. A
+//! crash during the write leaves the part damaged, as it was before.
 
 use super::page::{self, PartLocation, Row};
 use super::writer::compress_part;
@@ -34,8 +35,8 @@ pub(crate) struct PageCheck {
 }
 
 impl Parts {
-    /// Verifies the page to which a name belongs, and its parts. Skips the parts that `skipped` has in the very same file.
-    /// Fails if the page itself is damaged.
+    /// Verifies the page to which a name belongs, and its parts. Skips the parts that `skipped` has in the
+    /// very same file. Fails if the page itself is damaged.
     pub(crate) fn check_page(&self, name: &[u8], skipped: Option<&Parts>) -> Result<PageCheck, Fault> {
         let number = self.page_of(name);
         let Some(page) = self.pages.get(number) else { return Ok(PageCheck::default()) };
@@ -70,7 +71,8 @@ impl Parts {
         Ok(checked)
     }
 
-    /// Writes a peer's copy of a part over the damaged one. Returns false if the bytes are not this part, or do not fit.
+    /// Writes a peer's copy of a part over the damaged one. Returns false if the bytes are not this part, or
+    /// do not fit.
     pub(crate) fn repair_part(
         &self,
         name: &[u8],
@@ -87,8 +89,8 @@ impl Parts {
         Ok(false)
     }
 
-    /// Fetches a damaged part from a peer, repairs it in place, and returns its stored bytes. The reader blocks meanwhile.
-    /// Fails with `damage` if no peer sends an intact copy.
+    /// Fetches a damaged part from a peer, repairs it in place, and returns its stored bytes. The reader
+    /// blocks meanwhile. Fails with `damage` if no peer sends an intact copy.
     pub(super) fn repair_from_peer(
         &self,
         name: &[u8],
@@ -106,7 +108,8 @@ impl Parts {
             _ => return Err(damage),
         };
 
-        // The reader gets the copy even if it cannot be written in place. Then the scrubber deals with the damage.
+        // The reader gets the copy even if it cannot be written in place. Then the scrubber deals with the
+        // damage.
         if self.repair_part(name, location, &stored)? {
             repairs.record(&damage, "mended from another node");
         } else {

@@ -136,7 +136,8 @@ impl PartWriter {
         self.writer.append(name, None)
     }
 
-    /// Writes the pages, and makes both files durable. `trailers` computes their last records from the new parts.
+    /// Writes the pages, and makes both files durable. `trailers` computes their last records from the new
+    /// parts.
     pub(crate) fn finish(
         mut self,
         trailers: impl FnOnce(&Parts) -> Trailers,
@@ -172,8 +173,8 @@ impl Parts {
         Ok(self)
     }
 
-    /// Returns the parts with these changes. Writes the changed pages into a new file, together with the live pages of files
-    /// that need compaction.
+    /// Returns the parts with these changes. Writes the changed pages into a new file, together with the live
+    /// pages of files that need compaction.
     fn apply_row_changes(
         &self,
         number: u64,
@@ -238,7 +239,8 @@ impl Parts {
             }
         }
         let rows: Vec<(&[u8], Row)> = rows.into_iter().collect();
-        // A page stays even without rows. The list of pages therefore only grows, and replaying a file twice does no harm.
+        // A page stays even without rows. The list of pages therefore only grows, and replaying a file twice
+        // does no harm.
         let count = rows.len().div_ceil(MAX_ROWS_PER_PAGE).max(1);
         for position in 0..count {
             let page_rows = &rows[rows.len() * position / count..rows.len() * (position + 1) / count];

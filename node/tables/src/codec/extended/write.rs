@@ -50,7 +50,8 @@ struct StructEncoder<'a> {
     count_offset: usize,
     /// The number of fields that were encoded so far.
     field_count: u8,
-    /// The number of fields up to the last one that is not a single zero byte. The fields after it are left out.
+    /// The number of fields up to the last one that is not a single zero byte. The fields after it are left
+    /// out.
     kept_fields: u8,
     /// The offset after that field.
     kept_end: usize,

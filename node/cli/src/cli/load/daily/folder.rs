@@ -121,7 +121,8 @@ impl Folder {
         Ok(())
     }
 
-    /// Moves each complete export to `pending`. Returns the files that will not be taken unless somebody acts.
+    /// Moves each complete export to `pending`. Returns the files that will not be taken unless somebody
+    /// acts.
     pub fn enqueue_exports(&self, max_wait: Duration) -> Result<Vec<Problem>, CliError> {
         for export in self.exports(PENDING)?.iter().filter(|export| !is_file(&export.file())) {
             self.take_file(export)?;
