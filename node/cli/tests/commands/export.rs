@@ -148,6 +148,8 @@ async fn the_senders_signatures_in_an_export_are_checked_with_the_authority_alon
 
     // Somebody changes the file.
     let text = fs::read_to_string(path("all.jsonl")).expect("the export");
+    fs::write(path("all.jsonl"), text.repeat(2)).expect("written");
+    verify().await.failed(8, "was changed or cut off");
     let changed = text.replace(r#""area":"320500""#, r#""area":"320600""#);
     fs::write(path("all.jsonl"), &changed).expect("written");
     verify().await.failed(8, "was changed or cut off");

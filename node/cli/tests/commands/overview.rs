@@ -69,7 +69,7 @@ async fn a_clerk_finds_a_person_by_the_identity_number_and_learns_why_he_paid_ca
 
 #[tokio::test]
 async fn an_identity_number_in_the_place_of_an_id_is_refused_before_a_node_is_asked() {
-    for what in ["overview", "person", "balances", "relations", "history", "grants"] {
+    for what in ["overview", "person", "balances", "relations", "bills", "history", "grants"] {
         let output = gongji(["query", what, NUMBER, "--addr", "not-an-address"]).await;
         assert!(!output.err.contains(NUMBER), "{output:?}");
         output.failed(2, "gongji query overview --person-key");

@@ -228,6 +228,9 @@ pub fn read<E: Into<LineError>>(
         })?;
         hash.update(text.as_bytes());
     };
+    // No hash covers a line after the check line, such as one of a second export.
+    let is_at_end = file.lines().all(|line| line.is_ok_and(|line| line.trim().is_empty()));
+    let check = check.filter(|_| is_at_end);
     let hash = hex::encode(hash.finish().as_ref());
     check.filter(|check| check.sha256 == hash && check.lines == (number - 1).to_string()).ok_or_else(|| {
         let message = tr!("{path} was changed or cut off: its last line does not fit", path);

@@ -80,6 +80,7 @@ pub(super) fn resolve_person(what: &mut What) -> Result<Option<PersonKey>, CliEr
         What::Overview(OverviewArgs { person: Some(person), .. })
         | What::Record(Record::Person { person } | Record::Balances { person })
         | What::Relations { person, .. }
+        | What::Bills { person, .. }
         | What::History { person, .. }
         | What::Grants { person } => person,
         _ => return Ok(None),
