@@ -5,7 +5,7 @@
 //! `TransactionType`, which says who may send the request, and what it does:
 //!
 //! ```text
-//! impl Verb for ActivateWallet {
+//! impl Transaction type for ActivateWallet {
 //!     fn permits(&self, caller: &Caller) -> bool {
 //!         *caller == Caller::Person(self.person)                  // only the owner
 //!     }

@@ -110,8 +110,8 @@ fn named(value: &(impl std::fmt::Debug + Serialize)) -> (String, Vec<u8>) {
 }
 
 /// Encoded records with the fields that were added after a release, each named after its field. The other
-/// samples have none of these fields. Such fields of verbs and events need no entry here, because `full` sets
-/// them.
+/// samples have none of these fields. Such fields of transaction types and events need no entry here, because
+/// `full` sets them.
 fn later_fields() -> Vec<(String, Vec<u8>)> {
     let skipped = Some([Skipped { relation: RELATION, reason: Refusal::BelowFloor }].into());
     let state = state();

@@ -184,7 +184,7 @@ async fn the_audit_log_says_who_looked_at_whose_records() {
     let request = pb::GetActivityRequest { latest: 9, day: today(&scene.cluster), ..Default::default() };
     assert_eq!(query.get_activity(request).await.expect("they are shown").into_inner().latest.len(), 1);
 
-    // A forecast names the donor who would pay, and a refused one the donor whose balance its hint shows.
+    // A dry run names the donor who would pay, and a refused one the donor whose balance its hint shows.
     bind(&scene.cluster, yuan("40.00")).await;
     let relation =
         scene.reader(&format!("platform:{FATHER}")).person(FATHER).await.expect("his").value.donors.remove(0);

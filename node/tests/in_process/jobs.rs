@@ -1,5 +1,5 @@
 //! Names for one job: whose records they reach, what they may sign, and who may issue them. `rights` has
-//! their verbs and methods.
+//! their transaction types and methods.
 
 use crate::nation::{HOSPITAL, Nation, PERSON, name};
 use crate::permissions::{done, is_not_theirs};

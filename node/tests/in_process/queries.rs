@@ -46,7 +46,7 @@ async fn what_is_held_paid_and_refunded_can_be_asked_for() {
     let relation = bind(&cluster).await;
     let hospital = cluster.acting_as(Caller::institution(HOSPITAL));
 
-    // A forecast names the parts, and changes nothing.
+    // A dry run names the parts, and changes nothing.
     let share = hospital.settle(FATHER, HOSPITAL, yuan("98.60")).with_request_id(cluster.id());
     let forecast = share.forecast().await.expect("answered").value.done().expect("it would be done");
     assert_eq!(forecast.settled().expect("a settlement").legs[0].amount, "98.60");

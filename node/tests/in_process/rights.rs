@@ -1,5 +1,5 @@
-//! The tables of `docs/rights.md`. They are found by sending every verb and every method to a node, with
-//! every kind of certificate. `UPDATE_GOLDENFILES=1` writes them.
+//! The tables of `docs/rights.md`. They are found by sending every transaction type and every method to a
+//! node, with every kind of certificate. `UPDATE_GOLDENFILES=1` writes them.
 
 use crate::fuzz::{all_methods, call_method};
 use crate::nation::{HOSPITAL, Nation, PERSON};
@@ -42,7 +42,7 @@ const NAMES: [&str; 21] = [
 ];
 const MARKER: &str = "<!-- scripts/golden.sh writes the rest of this page. -->\n";
 
-/// The names that may use each verb or method, by their positions in `NAMES`.
+/// The names that may use each transaction type or method, by their positions in `NAMES`.
 type Table = BTreeMap<String, Vec<usize>>;
 
 /// The words around the tables.
@@ -76,8 +76,8 @@ fn read(path: &str) -> String {
     fs::read_to_string(in_workspace(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// A transaction without its caller, for each verb of clients, by the label of its row. The fields are those
-/// of `gongji submit --example`.
+/// A transaction without its caller, for each transaction type of clients, by the label of its row. The
+/// fields are those of `gongji submit --example`.
 fn examples() -> BTreeMap<String, Value> {
     let lines = read("node/cli/src/cli/submit/examples.jsonl");
     let lines: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();

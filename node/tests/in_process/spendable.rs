@@ -1,4 +1,4 @@
-//! For random families and obstacles, a person's page has the amount that a forecast would pay, and every
+//! For random families and obstacles, a person's page has the amount that a dry run would pay, and every
 //! payment in cash has its reasons.
 
 use crate::family::{HOSPITAL, SUZHOU, ZHENGZHOU, month, populate, yuan};
@@ -239,7 +239,7 @@ async fn forecast(
     }
 }
 
-/// Compares the page of a patient with the forecasts of each hospital.
+/// Compares the page of a patient with the dry runs of each hospital.
 async fn compare(cluster: &SingleNode, family: &Family) {
     let Family { patient, home, relatives, .. } = family;
     for (institution, hospital) in [

@@ -150,7 +150,7 @@ impl SimClients {
         true
     }
 
-    /// Asks a node for a forecast of a transaction, which must not change its state.
+    /// Asks a node for a dry run of a transaction, which must not change its state.
     async fn forecast(&self, id: NodeId, transaction: &v1::Transaction) {
         let Some((node, machine)) = self.nodes.node(id) else { return };
         let now = self.now();
@@ -269,7 +269,7 @@ impl SimClients {
                     let op = self.begin(transaction);
                     self.submit_until_known(&mut rng, &[op], MAX_ATTEMPTS).await;
                 }
-                // A forecast must change nothing.
+                // A dry run must change nothing.
                 (32..36, _) => {
                     let transaction = self.workload.lock().next(self.now());
                     self.forecast(node, &transaction).await;

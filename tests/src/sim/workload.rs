@@ -1,5 +1,5 @@
 //! The workload: random transactions of the clients, based on earlier answers. They compete for the
-//! same money, and some are invalid. The contract's own tests cover all verbs.
+//! same money, and some are invalid. The contract's own tests cover all transaction types.
 
 use crate::read_values::ReadValue;
 use client::v1;

@@ -104,8 +104,7 @@ impl Window<'_> {
         self.institution.starts_with('P')
     }
 
-    /// The number of a transaction at this kind of institution: a forecast, a settlement, or its
-    /// cancellation.
+    /// The number of a transaction at this kind of institution: a dry run, a settlement, or its cancellation.
     fn infno(&self, outpatient: &'static str) -> &'static str {
         match (self.is_pharmacy(), outpatient) {
             (true, "2206") => "2101",

@@ -250,7 +250,7 @@ struct Program<'a> {
     psn_no: Value,
     /// The visit that was registered for the next settlement.
     visit: Option<Value>,
-    /// The aid that a forecast has promised for it.
+    /// The aid that a dry run has promised for it.
     promised: Option<i64>,
 }
 
@@ -306,7 +306,7 @@ impl Program<'_> {
         (msgid, answer)
     }
 
-    /// The input of a forecast or a settlement.
+    /// The input of a dry run or a settlement.
     fn fee(&self) -> Value {
         let business = self.shape.business;
         let visit = self.visit.clone().unwrap_or_else(|| format!("V{}", self.number).into());

@@ -16,8 +16,9 @@ const ENTRIES_PER_INSTANT: u64 = 10;
 const POLICIES: [(usize, Policy); 3] =
     [(0, Policy::PILOT_2024), (3, Policy::NATIONAL_2026), (8, Policy::OCTOBER_2026)];
 
-/// The frequencies of the verbs. Money and payments are more frequent than in the tests of the ledger. Deaths
-/// are rare, and the policy only changes with the rules. Otherwise, the last months would have few payments.
+/// The frequencies of the transaction types. Money and payments are more frequent than in the tests of the
+/// ledger. Deaths are rare, and the policy only changes with the rules. Otherwise, the last months would have
+/// few payments.
 fn transaction_types() -> Vec<(TransactionType, u16)> {
     let frequency = |(transaction_type, default): &(TransactionType, u16)| match transaction_type {
         TransactionType::RegisterDeath | TransactionType::TerminateInsurance | TransactionType::SetPolicy => {

@@ -374,6 +374,30 @@ fn help_errors_and_the_api_use_the_terms_of_the_manual() {
 }
 
 #[test]
+fn comments_are_no_wider_than_the_code_and_use_the_terms_of_the_manual() {
+    // In these files, each line of a comment is one text of the help.
+    let is_help = |path: &Path| path.ends_with("bridge/src/arguments.rs") || path.ends_with("config/keys.rs");
+    let mut found = Vec::new();
+    for path in ["client", "node", "proto", "tests"].iter().flat_map(|folder| files(folder, "rs")) {
+        let text = read(&path);
+        if is_help(&path) || text.starts_with("// Generated") {
+            continue;
+        }
+        let mut in_code = false;
+        for line in text.lines().filter(|line| line.trim_start().starts_with("//")) {
+            in_code ^= line.contains("```");
+            let is_prose = !in_code && !line.contains(" | ");
+            let words = line.split(|letter: char| !letter.is_alphabetic() && letter != '`');
+            let is_dialect = words.into_iter().any(|word| ["verb", "verbs", "forecasts"].contains(&word));
+            if is_prose && (line.chars().count() > 110 || is_dialect) {
+                found.push(format!("{}: {line}", path.display()));
+            }
+        }
+    }
+    assert!(found.is_empty(), "{}", found.join("\n"));
+}
+
+#[test]
 fn every_dependency_is_used() {
     let mut unused = Vec::new();
     // Those of the tests also serve files in other folders.

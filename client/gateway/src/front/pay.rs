@@ -20,7 +20,7 @@ use client::{Outcome, Reason, RequestId, Yuan};
 use std::time::SystemTime;
 
 impl Front {
-    /// Adds the aid to the answer of a settlement or a forecast.
+    /// Adds the aid to the answer of a settlement or a dry run.
     pub(super) async fn pay(&self, exchange: &Exchange<'_>, answer: &mut Answer) -> Result<(), GatewayError> {
         let request = exchange.request;
         let ledger = &exchange.ledger;

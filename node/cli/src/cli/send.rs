@@ -27,7 +27,7 @@ use serde_json::Value;
 use std::time::Duration;
 use v1::Reason;
 
-/// Arguments of `send`. The help lists them after the fields of the verb.
+/// Arguments of `send`. The help lists them after the fields of the transaction type.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP, next_display_order = 100, subcommand_value_name = "TYPE")]
 pub struct SendArgs {

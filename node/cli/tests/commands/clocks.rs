@@ -85,7 +85,7 @@ async fn a_node_whose_clock_is_days_off_does_not_lead_and_does_no_harm() {
         let shown = voters.status((wrong + 1) % 3).await;
         let expected = format!("clock is {}: set it", describe_skew(days * DAY_MS));
         assert!(shown.contains(&expected), "{shown}");
-        // Its reads and forecasts go by the right time, too.
+        // Its reads and dry runs go by the right time, too.
         let own = Client::connect([address(&voters.nodes[wrong])]).await.expect("it serves");
         let forecast = own.acting_as(Caller::National).register_area("320199").forecast().await;
         assert!(matches!(&forecast, Ok(read) if matches!(read.value, Outcome::Done(_))), "{forecast:?}");

@@ -1,4 +1,4 @@
-//! Counts the verbs, refusals and events of all histories, to show which ones they do not cover.
+//! Counts the transaction types, refusals and events of all histories, to show which ones they do not cover.
 
 use super::pairs::{RARE, equivalent_transaction_type, is_possible, touched_relations};
 use crate::model::{Model, is_sent_at_counter};
@@ -9,8 +9,8 @@ use ledger::state::Payee;
 use ledger::{Answer, Caller, Event, Outcome, Refusal, RelationId, Transaction};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Cases of later levels that no event, verb or refusal shows by itself. Each is a verb with one of its
-/// events, or with a label from [`Coverage::note_cases`].
+/// Cases of later levels that no event, transaction type or refusal shows by itself. Each is a transaction
+/// type with one of its events, or with a label from [`Coverage::note_cases`].
 const CASES: &[(TransactionType, &str)] = &[
     (TransactionType::EnrolPerson, "AccountDebited"),
     (TransactionType::SendTransfer, "AccountDebited"),
@@ -46,7 +46,7 @@ const CASES: &[(TransactionType, &str)] = &[
 ];
 const OWN_SKIPPED: &str = "own account skipped";
 
-/// The number of verbs that agencies take at their counters.
+/// The number of transaction types that agencies take at their counters.
 const COUNTER_TYPE_COUNT: usize = 12;
 
 #[derive(Default)]
@@ -55,13 +55,13 @@ pub struct Coverage {
     refused: BTreeMap<(TransactionType, usize), u64>,
     repeated: u64,
     events: BTreeMap<String, u64>,
-    /// Verbs with their events, and with the other cases of [`CASES`].
+    /// Transaction types with their events, and with the other cases of [`CASES`].
     cases: BTreeSet<(TransactionType, String)>,
-    /// Verbs of persons that an agency has done.
+    /// Transaction types of persons that an agency has done.
     at_counter: BTreeSet<TransactionType>,
     /// Reasons for which donors were skipped.
     skipped: BTreeSet<Refusal>,
-    /// Pairs of verbs that came one after the other on the same relation.
+    /// Pairs of transaction types that came one after the other on the same relation.
     pairs: BTreeMap<(TransactionType, TransactionType), u64>,
     last: BTreeMap<RelationId, TransactionType>,
 }
@@ -99,7 +99,8 @@ impl Coverage {
                 }
                 let transaction_type = equivalent_transaction_type(&transaction.call);
                 if transaction_type == TransactionType::Plain {
-                    // A revision may be the first payment, so the verbs before and after it are no pair.
+                    // A revision may be the first payment, so the transaction types before and after it are
+                    // no pair.
                     if matches!(transaction.call, ledger::Call::ReviseBill(_)) {
                         for relation in touched_relations(model, &transaction.call, events) {
                             self.last.remove(&relation);
@@ -192,7 +193,7 @@ impl Coverage {
         self.cases.extend(cases.into_iter().map(|case| (transaction_type, case)));
     }
 
-    /// True if a verb has had this event, or this case of [`Coverage::note_cases`].
+    /// True if a transaction type has had this event, or this case of [`Coverage::note_cases`].
     pub fn has_case(&self, transaction_type: TransactionType, case: &str) -> bool {
         self.cases.contains(&(transaction_type, case.to_owned()))
     }
@@ -206,7 +207,8 @@ impl Coverage {
         self.refused.iter().filter(|((_, one), _)| *one == precedence).map(|(_, times)| times).sum()
     }
 
-    /// Verbs that were never done, refusals that were never given, and events that never happened.
+    /// Transaction types that were never done, refusals that were never given, and events that never
+    /// happened.
     pub fn missed(&self) -> Vec<String> {
         let transaction_types = TransactionType::ALL
             .iter()
@@ -240,7 +242,7 @@ impl Coverage {
         missed
     }
 
-    /// Pairs of verbs that are possible, but have never come.
+    /// Pairs of transaction types that are possible, but have never come.
     pub fn missed_pairs(&self) -> Vec<String> {
         let all = || TransactionType::ALL.iter().map(|(transaction_type, _)| *transaction_type);
         let pairs = all().flat_map(|first| all().map(move |second| (first, second)));
@@ -250,7 +252,7 @@ impl Coverage {
         missing.map(|(first, second)| format!("{first:?} {second:?}")).collect()
     }
 
-    /// Pairs of verbs that should be impossible, but have come.
+    /// Pairs of transaction types that should be impossible, but have come.
     pub fn unexpected_pairs(&self) -> Vec<String> {
         let met = self.pairs.keys().filter(|(first, second)| !is_possible(*first, *second));
         met.map(|(first, second)| format!("{first:?} {second:?}")).collect()

@@ -42,7 +42,7 @@ const STORE_INTERVAL: u64 = 23;
 
 pub struct Checker {
     pub plain: Replica,
-    /// A second state. It makes a forecast before each entry, and restarts whenever it is stored.
+    /// A second state. It makes a dry run before each entry, and restarts whenever it is stored.
     in_dry_run: Replica,
     pub model: Model,
     pub sender: Sender,

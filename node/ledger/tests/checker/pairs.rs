@@ -1,4 +1,5 @@
-//! The relations that a transaction has touched, and the verbs that can follow one another on a relation.
+//! The relations that a transaction has touched, and the transaction types that can follow one another on a
+//! relation.
 
 use crate::model::Model;
 use crate::random::TransactionType;
@@ -7,8 +8,8 @@ use ledger::decision::{LegPaid, LegRefunded, ReleaseCause};
 use ledger::rules::*;
 use ledger::{Call, Event, Person, RelationId};
 
-/// The verb as which a call counts in pairs. Those of later levels do to a relation what an older one does,
-/// or count as none.
+/// The transaction type as which a call counts in pairs. Those of later levels do to a relation what an older
+/// one does, or count as none.
 pub fn equivalent_transaction_type(call: &Call) -> TransactionType {
     match call {
         Call::BookCredit(_) | Call::DebitAccount(_) => TransactionType::CreditAccount,
@@ -146,13 +147,13 @@ const UNDRAWN: u8 = 32; // accepted for direct aid, and nothing was spent yet
 const DIRECT: u8 = 64;
 const ANY: u8 = 127;
 
-/// The states that a relation can have before and after a verb, each as a set of the bits above.
+/// The states that a relation can have before and after a transaction type, each as a set of the bits above.
 struct Transition {
     before: u8,
     after: u8,
 }
 
-/// The transition of a verb, or none if the verb touches no relation.
+/// The transition of a transaction type, or none if the transaction type touches no relation.
 fn transition(transaction_type: TransactionType) -> Option<Transition> {
     use TransactionType::*;
     let over = RELEASED | CLOSED;
@@ -166,7 +167,7 @@ fn transition(transaction_type: TransactionType) -> Option<Transition> {
         SetPersonKeys | ReportCaughtUp | ReportLostBill | ReportRepeated | ReportSums => return None,
         DateDeath | RevokeDeath | MoveInstitution | ReplaceInstitution | MergeArea | ReturnPayout
         | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
-        // These count as their equivalent verbs.
+        // These count as their equivalent transaction types.
         BookCredit | DebitAccount | FundApplication | DeclineApplication | FundQuota | ImportRelation
         | ReplaceId | FreeId | UndoJoin | Recover | RecallImport | TrackCancellation | SetCoverage
         | ReviseBill | WithdrawRecovery => {
@@ -204,7 +205,7 @@ pub const RARE: [(TransactionType, TransactionType); 3] = [
     (TransactionType::EnrolPerson, TransactionType::VoidSpend),
 ];
 
-/// True if the second verb can be the next one on a relation after the first.
+/// True if the second transaction type can be the next one on a relation after the first.
 pub fn is_possible(first: TransactionType, second: TransactionType) -> bool {
     use TransactionType::*;
     let Some(Transition { after, .. }) = transition(first) else { return false };

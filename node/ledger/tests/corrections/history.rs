@@ -11,7 +11,8 @@ use ledger::{At, Call, Caller, Fen, Outcome, Position, Stamp, State, Transaction
 use std::collections::{BTreeMap, BTreeSet};
 
 const STEPS: usize = 900;
-/// A history has one mistake of each verb in so many steps, so that frequent verbs do not take all the time.
+/// A history has one mistake of each transaction type in so many steps, so that frequent transaction types do
+/// not take all the time.
 const STEPS_PER_MISTAKE: usize = 450;
 /// A month passes after so many steps, so that there are lines to clear.
 const STEPS_PER_MONTH: usize = 200;
@@ -37,13 +38,13 @@ pub struct History<'a> {
     state: State,
     /// The random transactions are made to fit this.
     model: Model,
-    /// The verbs that count as mistakes.
+    /// The transaction types that count as mistakes.
     transaction_types: &'a BTreeSet<String>,
     mistakes_by_transaction_type: BTreeMap<&'static str, usize>,
     step: usize,
 }
 
-/// The usual frequency of a verb, or a higher one if it would be done too rarely.
+/// The usual frequency of a transaction type, or a higher one if it would be done too rarely.
 fn frequency(&(transaction_type, usual): &(TransactionType, u16)) -> (TransactionType, u16) {
     let frequency = match transaction_type {
         TransactionType::Genesis | TransactionType::ActivateRules | TransactionType::WithdrawRecovery => 0,
@@ -80,7 +81,7 @@ impl<'a> History<'a> {
     }
 
     /// Plays the history. It goes on with each mistake, whatever `correct` does with the copies. That returns
-    /// false for a mistake without an effect, which does not use up the turn of its verb.
+    /// false for a mistake without an effect, which does not use up the turn of its transaction type.
     pub fn play(mut self, mut correct: impl FnMut(Mistake) -> bool) {
         self.begin(&mut correct);
         for step in 1..=STEPS {
@@ -149,8 +150,8 @@ impl<'a> History<'a> {
         }
     }
 
-    /// The events of a transaction, if an agency sends it, the ledger will carry it out, and its verb has its
-    /// turn.
+    /// The events of a transaction, if an agency sends it, the ledger will carry it out, and its transaction
+    /// type has its turn.
     fn events_if_mistake(&mut self, transaction: &Transaction) -> Option<Events> {
         let name = transaction.call.name();
         let is_of_agency =

@@ -4,8 +4,8 @@
 //! Random histories are played at the latest rule level. Now and then, a transaction counts as a mistake, and
 //! two copies of the ledger are made: one without it, and one with it. The same time passes in both. A clerk
 //! then corrects the second copy (`ways`), and what the parties can observe of the two is compared (`facts`).
-//! The page must name every verb that the clerk has sent, every condition that has stopped her, and
-//! everything that stays.
+//! The page must name every transaction type that the clerk has sent, every condition that has stopped her,
+//! and everything that stays.
 //!
 //! `CORRECTIONS_SEED` chooses the histories, and `CORRECTIONS_CASES` sets their number. History n of seed s
 //! is the first one of seed s + n. The usual seed is fixed, because others may reach a rare case that the
@@ -36,7 +36,8 @@ const COMMAND: &str = "cargo test --workspace --test ledger corrections:: -- --n
 /// The number of histories from which each claim of each row must have come true. Fewer ones miss the rare
 /// claims.
 const CASES_FOR_ALL_CLAIMS: u64 = 1_000;
-/// How often each verb must have been done by mistake, and how often each way back must have worked.
+/// How often each transaction type must have been done by mistake, and how often each way back must have
+/// worked.
 const MIN_MISTAKES: usize = 5;
 const MIN_CORRECTED: usize = 2;
 
@@ -73,7 +74,7 @@ fn every_mistake_has_the_way_back_that_the_page_names() {
         judge.play(seed.wrapping_add(number), &transaction_types);
     }
     if cases >= CASES {
-        // Further histories make up for verbs that happen to be rare with this seed.
+        // Further histories make up for transaction types that happen to be rare with this seed.
         for number in cases..cases + MAX_FURTHER_CASES {
             let rare: BTreeSet<String> = judge.gaps().into_keys().collect();
             if rare.is_empty() {
@@ -99,7 +100,7 @@ fn every_mistake_has_the_way_back_that_the_page_names() {
     assert!(findings.is_empty(), "{}", findings.join("\n"));
 }
 
-/// What has happened to the mistakes of one verb.
+/// What has happened to the mistakes of one transaction type.
 #[derive(Default)]
 struct Tally {
     /// The mistakes that the ledger has carried out.
@@ -125,7 +126,7 @@ struct Irreversible {
 }
 
 impl Judge {
-    /// Plays a history, in which these verbs count as mistakes.
+    /// Plays a history, in which these transaction types count as mistakes.
     fn play(&mut self, seed: u64, transaction_types: &BTreeSet<String>) {
         let replay = format!("  replay: CORRECTIONS_SEED={seed} CORRECTIONS_CASES=1 {COMMAND}");
         let mut irreversible: Vec<Irreversible> = Vec::new();
@@ -198,8 +199,8 @@ impl Judge {
             .then_some(Irreversible { transaction_type, changes })
     }
 
-    /// The verbs that were not really done by mistake, or whose rows have not really come true, each with its
-    /// gap.
+    /// The transaction types that were not really done by mistake, or whose rows have not really come true,
+    /// each with its gap.
     fn gaps(&self) -> BTreeMap<String, &'static str> {
         let gap = |transaction_type: &str| {
             let Some(tally) =
@@ -223,7 +224,8 @@ impl Judge {
             .collect()
     }
 
-    /// The verbs, senders, conditions and remainders that a row names, although no mistake has needed them.
+    /// The transaction types, senders, conditions and remainders that a row names, although no mistake has
+    /// needed them.
     fn unneeded_claims(&self) -> Vec<String> {
         let mut unneeded = Vec::new();
         for Row { mistakes, claims, .. } in &self.page.rows {
@@ -236,7 +238,7 @@ impl Judge {
     }
 }
 
-/// The verbs and the senders of a correction.
+/// The transaction types and the senders of a correction.
 fn claims_of_transactions(corrected: &LedgerCopy) -> BTreeSet<Claim> {
     let claims = |(caller, call): &(ledger::Caller, ledger::Call)| {
         [Claim::Sender(page::kind_of(caller)), Claim::TransactionType(snake_case(call.name()))]

@@ -1,9 +1,9 @@
 //! Reads the tables of mistakes in `docs/corrections.md`, and the table of rights in `docs/rules.md`.
 //!
-//! A row has five cells: the mistakes, the way back, its senders, its conditions, and what stays. Verbs stand
-//! in backticks. A condition and a remainder are links of the form `[any words][label]`, whose labels are the
-//! same in both languages. A label that is a verb adds all that the row of this verb says. A label in the
-//! first line of an item of a list holds for all rows.
+//! A row has five cells: the mistakes, the way back, its senders, its conditions, and what stays. Transaction
+//! types stand in backticks. A condition and a remainder are links of the form `[any words][label]`, whose
+//! labels are the same in both languages. A label that is a transaction type adds all that the row of this
+//! transaction type says. A label in the first line of an item of a list holds for all rows.
 
 use ledger::{Call, Caller};
 use std::collections::BTreeSet;
@@ -16,7 +16,7 @@ const SENDERS: [[&str; 2]; 4] =
 /// One thing that a row says.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Claim {
-    /// The way back may need this verb.
+    /// The way back may need this transaction type.
     TransactionType(String),
     /// It may need this kind of sender.
     Sender(&'static str),
@@ -30,7 +30,7 @@ pub enum Claim {
 pub struct Row {
     pub mistakes: Vec<String>,
     pub claims: BTreeSet<Claim>,
-    /// The verbs whose rows apply, too.
+    /// The transaction types whose rows apply, too.
     inherits: BTreeSet<String>,
 }
 
@@ -66,7 +66,7 @@ impl Page {
         page
     }
 
-    /// The verbs that have a row.
+    /// The transaction types that have a row.
     pub fn transaction_types(&self) -> BTreeSet<String> {
         self.rows.iter().flat_map(|row| row.mistakes.clone()).collect()
     }
@@ -111,7 +111,7 @@ pub fn kind_of(caller: &Caller) -> &'static str {
     }
 }
 
-/// The verbs that the nation, a province or an agency may send, by the table of rights.
+/// The transaction types that the nation, a province or an agency may send, by the table of rights.
 pub fn transaction_types_of_agencies() -> BTreeSet<String> {
     let text = read_page("rules.md");
     let (_, table) =
@@ -126,7 +126,7 @@ pub fn transaction_types_of_agencies() -> BTreeSet<String> {
         .collect()
 }
 
-/// The name of a verb in the API.
+/// The name of a transaction type in the API.
 pub fn snake_case(name: &str) -> String {
     let mut snake = String::new();
     for letter in name.chars() {
@@ -148,7 +148,7 @@ fn table_rows(text: &str) -> impl Iterator<Item = Vec<&str>> {
     rows.map(|row| row.split('|').map(str::trim).collect())
 }
 
-/// The verbs in a cell. Other words in backticks are fields and values.
+/// The transaction types in a cell. Other words in backticks are fields and values.
 fn transaction_types(cell: &str) -> impl Iterator<Item = String> + use<'_> {
     let words = cell.split('`').skip(1).step_by(2);
     words.filter(|word| Call::NAMES.iter().any(|name| snake_case(name) == *word)).map(str::to_owned)

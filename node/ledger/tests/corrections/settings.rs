@@ -111,7 +111,7 @@ pub fn observe(facts: &mut Facts, state: &State, wanted: &State) {
 }
 
 /// Sets a setting again, from the date of the mistake, or from now if that has passed. Returns without a step
-/// for all other verbs.
+/// for all other transaction types.
 pub fn correct(caller: Caller, mistake: &Call, wanted: &State, ledger: &mut LedgerCopy) -> Attempt {
     let now = ledger.now();
     let correction: Call = match *mistake {

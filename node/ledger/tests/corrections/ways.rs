@@ -1,5 +1,5 @@
-//! The clerk's ways back. She takes the steps that belong to the mistaken verb, and then restores the persons
-//! and the relations that still differ from the wanted state.
+//! The clerk's ways back. She takes the steps that belong to the mistaken transaction type, and then restores
+//! the persons and the relations that still differ from the wanted state.
 
 use super::copy::{Attempt, Blocked, LedgerCopy, file};
 use super::persons::{self, insurer, is_externally_held, keeper};

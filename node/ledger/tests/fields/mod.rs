@@ -1,7 +1,7 @@
-//! Builds any verb or event from the names of its fields.
+//! Builds any transaction type or event from the names of its fields.
 //!
-//! Scripts, stored samples and random transactions need values of all verbs. A [`Source`] says what a field
-//! holds. So a new verb needs no code in any of them.
+//! Scripts, stored samples and random transactions need values of all transaction types. A [`Source`] says
+//! what a field holds. So a new transaction type needs no code in any of them.
 
 use serde::de::value::{Error, SeqDeserializer, U32Deserializer};
 use serde::de::{self, Deserialize, DeserializeSeed, Deserializer, Visitor};

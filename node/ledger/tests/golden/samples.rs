@@ -1,5 +1,5 @@
-//! One value of every verb and event. A value that is in `bytes.txt` is read from there, so its bytes can
-//! never change. A new one is built from the names of its fields.
+//! One value of every transaction type and event. A value that is in `bytes.txt` is read from there, so its
+//! bytes can never change. A new one is built from the names of its fields.
 
 use super::names::{AT, BENEFICIARY, REQUEST};
 use crate::fields::{self, Result, Source};

@@ -4,8 +4,8 @@
 //! It has plain maps, and moves money from pocket to pocket. It stores no sums that can be calculated. From
 //! the real ledger, it uses only the types (ids, calls, events, records), and no rule.
 //!
-//! A verb collects all reasons against it in any order ([`Reasons`]). The published order of precedence
-//! then decides which one is given.
+//! A transaction type collects all reasons against it in any order ([`Reasons`]). The published order of
+//! precedence then decides which one is given.
 
 mod applications;
 mod cancellations;
@@ -76,7 +76,7 @@ pub use reasons::Reasons;
 pub use records::{HoldRecord, HoldState, Leg, PaymentRecord};
 pub use rights::is_sent_at_counter;
 
-/// The result of a verb: its events, or the reason for a refusal.
+/// The result of a transaction type: its events, or the reason for a refusal.
 pub type RuleResult = Result<Vec<Event>, Refusal>;
 
 pub fn fen(amount: u64) -> Fen {

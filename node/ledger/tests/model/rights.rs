@@ -1,4 +1,4 @@
-//! The callers who may send each verb (rule `rights-table`).
+//! The callers who may send each transaction type (rule `rights-table`).
 
 use super::terms::account_area;
 use super::{Model, Relation, RelationPhase, level};

@@ -1,4 +1,4 @@
-//! Each verb, with the function that decides it. `rights` says who may send it.
+//! Each transaction type, with the function that decides it. `rights` says who may send it.
 
 use super::rights::{is_agency, is_sent_at_counter, kind_may_send};
 use super::{Model, RuleResult, level};

@@ -1,4 +1,4 @@
-//! Random calls of verbs that need no preparation, from the names of their fields.
+//! Random calls of transaction types that need no preparation, from the names of their fields.
 
 use super::world::{amount, area, institution, province};
 use super::{RequestPlan, Sender, TransactionType};
@@ -11,7 +11,7 @@ use serde::Deserialize;
 struct Picks<'a> {
     sender: &'a Sender,
     model: &'a Model,
-    /// The number of the verb, for a call.
+    /// The number of the transaction type, for a call.
     transaction_type: usize,
     picks: std::iter::Cycle<std::array::IntoIter<u8, 8>>,
     /// The parties that the fields name.
@@ -35,7 +35,7 @@ impl Sender {
         let picks = plan.picks.into_iter().cycle();
         let mut picks = Picks { sender: self, model, transaction_type, picks, parties: vec![] };
         let call: Call = fields::build(&mut picks).expect("a value for every field");
-        // Nodes keep a verb of a later level out of the log.
+        // Nodes keep a transaction type of a later level out of the log.
         if plan.transaction_type == TransactionType::Plain && call.level() > model.rule_level {
             return (Caller::Node, Call::Tick(ledger::rules::Tick));
         }

@@ -202,7 +202,8 @@ impl Sender {
     }
 }
 
-/// The verb that is sent below level 5 in the place of one of that level. A node keeps those out of the log.
+/// The transaction type that is sent below level 5 in the place of one of that level. A node keeps those out
+/// of the log.
 fn substitute_below_level_5(transaction_type: TransactionType) -> TransactionType {
     match transaction_type {
         TransactionType::BookCredit => TransactionType::CreditAccount,
@@ -227,7 +228,7 @@ fn substitute_below_level_5(transaction_type: TransactionType) -> TransactionTyp
     }
 }
 
-/// The verb that must come first if this one is not possible yet.
+/// The transaction type that must come first if this one is not possible yet.
 fn prerequisite(model: &Model, transaction_type: TransactionType) -> TransactionType {
     let case = |state: CaseState| model.cases.values().any(|case| case.state == state);
     let has_proposal = model

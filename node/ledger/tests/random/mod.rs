@@ -26,18 +26,18 @@ pub use sender::Sender;
 
 macro_rules! transaction_types {
     ($($weight:literal $name:ident,)*) => {
-        /// The verbs, with their frequencies.
+        /// The transaction types, with their frequencies.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum TransactionType {
             $($name,)*
-            /// Any verb that has no frequency of its own.
+            /// Any transaction type that has no frequency of its own.
             Plain,
         }
 
         impl TransactionType {
             pub const ALL: &[(TransactionType, u16)] = &[$((TransactionType::$name, $weight),)* (TransactionType::Plain, PLAIN_FREQUENCY)];
 
-            /// The verb with this number in the log.
+            /// The transaction type with this number in the log.
             pub fn numbered(number: usize) -> TransactionType {
                 match Call::NAMES[number] {
                     $(stringify!($name) => TransactionType::$name,)*
@@ -46,7 +46,7 @@ macro_rules! transaction_types {
             }
 
             pub fn of(call: &Call) -> TransactionType {
-                #[allow(unreachable_patterns)] // until there is a verb without a frequency
+                #[allow(unreachable_patterns)] // until there is a transaction type without a frequency
                 match call {
                     $(Call::$name { .. } => TransactionType::$name,)*
                     _ => TransactionType::Plain,
@@ -54,7 +54,7 @@ macro_rules! transaction_types {
             }
         }
 
-        /// The frequency of all verbs together that have none of their own.
+        /// The frequency of all transaction types together that have none of their own.
         const PLAIN_FREQUENCY: u16 = 8 * (Call::NAMES.len() - [$($weight),*].len()) as u16;
     };
 }
@@ -223,7 +223,8 @@ const WAITS_MS: [i64; 32] = [
     31 * DAY_MS as i64,
 ];
 
-/// The verb at this offset in a list that repeats each verb as often as its frequency says.
+/// The transaction type at this offset in a list that repeats each transaction type as often as its frequency
+/// says.
 fn transaction_type_at(transaction_types: &[(TransactionType, u16)], offset: u16) -> TransactionType {
     let mut remaining = offset;
     for (transaction_type, frequency) in transaction_types {
@@ -266,7 +267,7 @@ pub fn history() -> impl Strategy<Value = (Start, Vec<Step>)> {
 /// A simple random generator (SplitMix64). The same seed gives the same numbers.
 pub struct Rng {
     state: u64,
-    /// The verbs with their frequencies.
+    /// The transaction types with their frequencies.
     transaction_types: Vec<(TransactionType, u16)>,
 }
 
@@ -275,7 +276,7 @@ impl Rng {
         Rng::with_types(seed, TransactionType::ALL.to_vec())
     }
 
-    /// Creates a generator with other frequencies of the verbs.
+    /// Creates a generator with other frequencies of the transaction types.
     pub fn with_types(seed: u64, transaction_types: Vec<(TransactionType, u16)>) -> Rng {
         Rng { state: seed, transaction_types }
     }

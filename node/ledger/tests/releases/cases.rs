@@ -10,14 +10,14 @@ use std::collections::BTreeSet;
 pub enum Case {
     /// A bill was paid at this rule level.
     Level(u16),
-    /// A verb was done.
+    /// A transaction type was done.
     Done(&'static str),
     /// A transaction was refused for this reason, or a donor was skipped for it.
     Refusal(Refusal),
     /// A bill was paid while a setting of the nation, a province or an area had its default, or another
     /// value.
     Setting { name: String, is_default: bool },
-    /// A verb has had this event or refusal at a rule level.
+    /// A transaction type has had this event or refusal at a rule level.
     Outcome { level: u16, transaction_type: &'static str, name: String },
 }
 

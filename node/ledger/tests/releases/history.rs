@@ -16,7 +16,7 @@ pub struct History {
 #[derive(Serialize, Deserialize)]
 pub struct Catalogue {
     pub latest_level: u16,
-    /// The number of its verbs. Later ones come after them.
+    /// The number of its transaction types. Later ones come after them.
     pub transaction_types: u32,
     pub refusals: Vec<Refusal>,
 }

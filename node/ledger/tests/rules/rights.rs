@@ -1,5 +1,5 @@
-//! The table of rights in the rule book. It is found by sending every verb as every kind of caller, to a
-//! ledger in which all records exist.
+//! The table of rights in the rule book. It is found by sending every transaction type as every kind of
+//! caller, to a ledger in which all records exist.
 
 use super::{in_workspace, read};
 use crate::stage::{Stage, read::kebab_case};
@@ -109,8 +109,8 @@ const EITHER_SIDE: Roles = &[
 
 const CLEARING_LINE: &str = "month=2026-03 payer=suzhou payee=zhengzhou";
 
-/// The commands to send, each with the roles of its permitted callers. A verb needs a command here only if
-/// [`default_command`] cannot build one, or if [`default_roles`] gives it the wrong roles.
+/// The commands to send, each with the roles of its permitted callers. A transaction type needs a command
+/// here only if [`default_command`] cannot build one, or if [`default_roles`] gives it the wrong roles.
 fn commands() -> Vec<(String, Roles)> {
     let line =
         |transaction_type: &str, arguments: &str| format!("{transaction_type} {CLEARING_LINE} {arguments}");
@@ -262,7 +262,7 @@ fn default_roles(command: &str) -> Roles {
     }
 }
 
-/// Builds a command for a verb that [`commands`] does not list, from the records of the stage.
+/// Builds a command for a transaction type that [`commands`] does not list, from the records of the stage.
 fn default_command(stage: &Stage, transaction_type: &str) -> String {
     const VALUES: &[(&str, &str)] = &[
         ("person", "son"),
@@ -312,14 +312,14 @@ fn permitted_roles(stage: &Stage, command: &str, roles: Roles, kind: &CallerKind
     permitted.into_iter().map(role_of).collect()
 }
 
-/// The roles that may send each verb.
+/// The roles that may send each transaction type.
 pub struct Rights {
-    /// The cells of each verb, in the order of [`KINDS`].
+    /// The cells of each transaction type, in the order of [`KINDS`].
     rows: BTreeMap<&'static str, [Vec<Label>; KINDS.len()]>,
 }
 
 impl Rights {
-    /// Sends every verb as every caller. Commands of the same verb share a row.
+    /// Sends every transaction type as every caller. Commands of the same transaction type share a row.
     pub fn find() -> Rights {
         let mut stage = Stage::new();
         for command in SETUP {
@@ -362,7 +362,7 @@ impl Rights {
         )
     }
 
-    /// The table in Chinese Markdown. The names of the verbs are those of the API.
+    /// The table in Chinese Markdown. The names of the transaction types are those of the API.
     pub fn in_chinese(&self) -> String {
         let api = read(&in_workspace("proto/gongji/v1/transaction.proto"));
         let name = |transaction_type: &str| {
@@ -389,12 +389,12 @@ impl Rights {
     }
 }
 
-/// The name of a verb in JSON: `set_quota` for `SetQuota`.
+/// The name of a transaction type in JSON: `set_quota` for `SetQuota`.
 fn api_name(transaction_type: &str) -> String {
     kebab_case(transaction_type).replace('-', "_")
 }
 
-/// The Chinese name that the list of calls in the API gives a verb.
+/// The Chinese name that the list of calls in the API gives a transaction type.
 fn chinese_name<'a>(api: &'a str, transaction_type: &str) -> &'a str {
     // The API has no name for this one.
     if transaction_type == "Refund" {

@@ -1,6 +1,7 @@
 //! The stage on which test scripts are played: a ledger, names for ids, a clock, and commands.
 //!
-//! A command is a verb and `word=value` arguments. Persons can have any name, and amounts are in fen:
+//! A command is a transaction type and `word=value` arguments. Persons can have any name, and amounts are in
+//! fen:
 //!
 //! ```text
 //! insure anna employee suzhou 50000

@@ -1,5 +1,5 @@
-//! Reads a verb from the words of a command. The command has the name of the verb, and its arguments those of
-//! the fields: `set-retired person=anna retired=yes`.
+//! Reads a transaction type from the words of a command. The command has the name of the transaction type,
+//! and its arguments those of the fields: `set-retired person=anna retired=yes`.
 
 use super::Stage;
 use super::fields::{self, Result, Source, error};
@@ -28,7 +28,7 @@ struct CommandReader<'a, 'b> {
     parties: Vec<Caller>,
 }
 
-/// Reads the verb, and finds its usual caller.
+/// Reads the transaction type, and finds its usual caller.
 pub fn read<'b>(
     stage: &mut Stage,
     transaction_type: &str,

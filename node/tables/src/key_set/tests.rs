@@ -1,4 +1,4 @@
-//! A set of keys against a plain one, with images and forecasts in between.
+//! A set of keys against a plain one, with images and dry runs in between.
 
 use super::*;
 use crate::PartName;

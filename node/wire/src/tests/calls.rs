@@ -56,7 +56,7 @@ fn the_defaults_for_senders_are_those_of_the_ledger() {
     }
 }
 
-/// A random call of every verb.
+/// A random call of every transaction type.
 pub fn calls(source: &mut RandomSource) -> Vec<Call> {
     let mut calls = crate::calls::random_calls(source);
     calls.iter_mut().for_each(make_readable);

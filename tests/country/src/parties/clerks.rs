@@ -38,12 +38,12 @@ const MAX_DRAFTS: usize = 20;
 #[derive(Clone, Copy, Debug)]
 pub struct Team {
     pub maker: Clerk,
-    /// The second person, if four eyes are due.
+    /// The second person, if two-person approval are due.
     pub approver: Option<Clerk>,
 }
 
 impl Team {
-    /// The staff who send a verb for a role. None if that is the job of a program.
+    /// The staff who send a transaction type for a role. None if that is the job of a program.
     pub fn of(role: &Role, transaction_type: &str) -> Option<Team> {
         let office = match role {
             Role::Nation => NATIONAL,
@@ -73,7 +73,7 @@ pub struct SentItem {
     pub results: Vec<Value>,
 }
 
-/// A piece of work: transactions of one verb.
+/// A piece of work: transactions of one transaction type.
 pub struct Work<'a> {
     pub team: Team,
     pub transaction_type: &'a str,
@@ -85,7 +85,7 @@ pub struct Work<'a> {
 
 /// The end of a piece of work.
 pub enum Ending {
-    /// The forecast has this refusal, so nothing was sent.
+    /// The dry run has this refusal, so nothing was sent.
     Foreseen {
         reason: String,
     },

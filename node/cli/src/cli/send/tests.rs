@@ -28,7 +28,7 @@ fn request(names: &str, line: &str) -> Result<Request, CliError> {
     Request::new(args.call, RequestId::fresh(), Caller::from_proto(args.caller), &Roles::of_names(&names))
 }
 
-/// The example of each verb, as a call and as a transaction.
+/// The example of each transaction type, as a call and as a transaction.
 fn examples() -> impl Iterator<Item = (Call, v1::Transaction)> {
     offered_transaction_types().map(|transaction_type| {
         let line = submit::example(&transaction_type.name).expect("an example");

@@ -5,7 +5,7 @@ use crate::family::{SUZHOU, ZHENGZHOU};
 use client::{Caller, DisputeReason};
 use serde_json::{Value, json};
 
-/// A verb about the line in which Suzhou owes Zhengzhou 600.00.
+/// A transaction type about the line in which Suzhou owes Zhengzhou 600.00.
 fn about_line(ledger: &Ledger, transaction_type: &str, amount: &str) -> Value {
     json!({transaction_type: {"month": ledger.month, "payer": SUZHOU, "payee": ZHENGZHOU, "amount": amount}})
 }

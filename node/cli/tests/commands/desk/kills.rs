@@ -78,8 +78,8 @@ struct Counter {
 }
 
 impl Counter {
-    /// Raises a quota, and takes back some of it with four eyes, until it is told to stop. Returns the items,
-    /// after checking the ledger's sum.
+    /// Raises a quota, and takes back some of it with two-person approval, until it is told to stop. Returns
+    /// the items, after checking the ledger's sum.
     async fn work(mut self, client: &Client, should_stop: &AtomicBool) -> Vec<Value> {
         let mut items = Vec::new();
         let mut unused = FIRST_QUOTA;

@@ -75,12 +75,12 @@ impl Ledger {
         json!({"set_quota": {"relation": self.relation, "amount": amount}})
     }
 
-    /// Takes back some quota, which needs four eyes.
+    /// Takes back some quota, which needs two-person approval.
     pub fn take_back(&self, amount: &str) -> Value {
         json!({"recall_import": {"relation": self.relation, "amount": amount, "file": "YB-1"}})
     }
 
-    /// The verbs of the decisions under a name, the newest first, each with its approver.
+    /// The transaction types of the decisions under a name, the newest first, each with its approver.
     pub async fn decisions(&self, name: &str) -> Vec<String> {
         let decisions = self.secured.cluster.client.decisions(name).all().await.expect("a list");
         let words = |decision: client::v1::DecisionRecord| {

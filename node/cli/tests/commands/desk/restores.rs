@@ -66,7 +66,7 @@ async fn lost_items_are_sent_again_once_and_in_their_order() {
     li.carry_out(json!({"accept_relation": {"relation": lost}})).await;
     li.carry_out(json!({"set_quota": {"relation": lost, "amount": "70.00"}})).await;
     let mut before = ledger.decisions("staff/320500/li").await;
-    // A restored ledger does not know the verbs of the decisions in its backup.
+    // A restored ledger does not know the transaction types of the decisions in its backup.
     before.last_mut().expect("the first quota").clear();
 
     desk.kill();
