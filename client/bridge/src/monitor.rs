@@ -200,7 +200,6 @@ impl Monitor {
         }
     }
 
-    /// The reasons why the bridge is not ready to answer applications.
     fn reasons_not_ready(&self) -> Vec<String> {
         let state = self.state.lock();
         let mut reasons = Vec::new();

@@ -85,7 +85,6 @@ pub fn read_text(path: &Path) -> Result<String> {
         .map_err(|error| invalid_setting(message!("cannot read {}", path.display())).because(error))
 }
 
-/// The first setting of `[database]` that is wrong.
 fn database_problem(database: &DatabaseSettings) -> Option<String> {
     Some(if database.host.is_empty() || database.host.starts_with('/') {
         tr!("database.host must be a name or an address")

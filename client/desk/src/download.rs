@@ -17,7 +17,6 @@ use uuid::Uuid;
 /// The most files that are written at once. Further ones wait, to leave CPU time for the clerks at the
 /// counters.
 const MAX_CONCURRENT: usize = 2;
-/// The size of the pieces in which a file is sent.
 const CHUNK_BYTES: usize = 64 << 10;
 
 /// The place in which files are written.

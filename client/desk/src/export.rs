@@ -161,7 +161,6 @@ fn row(item: &Item, step: &Step) -> Vec<Cell> {
     ]
 }
 
-/// What became of one step.
 fn outcome(item: &Item, step: &Step) -> &'static str {
     match (item.state, &step.result) {
         _ if item.is_too_old() => "已失效 outdated",

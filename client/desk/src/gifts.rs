@@ -16,7 +16,6 @@ use std::time::{Duration, SystemTime};
 
 const WINDOW: Duration = Duration::from_secs(30 * 86_400);
 
-/// What an item gives away.
 #[derive(PartialEq)]
 enum Gift {
     /// So many fen of quota.

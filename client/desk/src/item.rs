@@ -24,9 +24,7 @@ use std::time::{Duration, SystemTime};
 use uuid::Uuid;
 use wire::json::JsonCodec;
 
-/// The time within which a draft must be sent.
 const DRAFT_LIFETIME: Duration = Duration::from_secs(3_600);
-/// The time within which an item must be approved.
 const WAITING_LIFETIME: Duration = Duration::from_secs(7 * 86_400);
 
 /// The search term of the items that a restore of the ledger has undone.

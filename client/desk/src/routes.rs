@@ -26,7 +26,6 @@ use program::tr;
 use serde_json::json;
 use std::sync::Arc;
 
-/// The page at `/`.
 const INDEX: &str = "desk/index.html";
 
 /// All routes. Pages need no sign-in, so that they can explain why a sign-in has failed.

@@ -88,7 +88,6 @@ impl Desk {
         }
     }
 
-    /// Serves one connection.
     async fn serve_tls_connection(self: Arc<Self>, accepted: Accepted, router: Router, watcher: Watcher) {
         let address = accepted.address;
         let certificate = self.credentials().certificate.clone();

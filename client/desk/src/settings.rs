@@ -184,7 +184,6 @@ impl Settings {
     }
 }
 
-/// Checks the values of a file.
 struct Checker(SettingsFile);
 
 impl Checker {

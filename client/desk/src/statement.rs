@@ -21,7 +21,6 @@ use tokio::runtime::Handle;
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
-/// The most months whose payees are kept, of all offices.
 const MAX_KEPT_MONTHS: usize = 100;
 
 /// A cache of the payees of closed months, because reading them takes a scan. The period is part of the key,
@@ -106,7 +105,6 @@ impl Job {
     }
 }
 
-/// Packs all files of a statement, and returns the name of the archive.
 fn write_archive(dir: &Path, stem: &str, report: &Report) -> io::Result<String> {
     let name = format!("{stem}.zip");
     let mut archive = ZipWriter::new(File::create(dir.join(&name))?);

@@ -309,7 +309,6 @@ impl Workflow {
         Ok(())
     }
 
-    /// Logs and counts a change.
     fn record(&self, updated: &Updated, actor: Option<&Clerk>) {
         let Updated { item, has_changed: true } = updated else { return };
         let state = item.state.name();

@@ -41,7 +41,6 @@ pub struct Answer {
     pub leads_elsewhere: bool,
 }
 
-/// The rest of a large answer.
 #[derive(Debug)]
 struct Unread {
     body: Incoming,

@@ -11,7 +11,6 @@ use zip::{ZipArchive, ZipWriter};
 const MAX_TEXT_BYTES: u64 = 256 << 20;
 /// The limit of its lines, with the empty ones.
 const MAX_LINES: u32 = 2_000_000;
-/// The limit of one line.
 const MAX_LINE_BYTES: u64 = 64 << 10;
 
 fn invalid(reason: &str) -> GatewayError {
@@ -32,7 +31,6 @@ pub struct Archive {
     text: Entry,
 }
 
-/// A file in an archive.
 #[derive(Clone)]
 struct Entry {
     index: usize,

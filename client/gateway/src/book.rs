@@ -14,7 +14,6 @@ use std::pin::pin;
 /// The limit of payments that are looked up at the same time.
 pub const MAX_CONCURRENT_LOOKUPS: usize = 64;
 
-/// The longest period that a hospital may reconcile at once.
 const MAX_PERIOD_DAYS: usize = 31;
 
 /// A payment or a refund.

@@ -10,7 +10,6 @@ use std::sync::Arc;
 pub const LARGE_MESSAGE_BYTES: usize = 1 << 20;
 /// The copies of a message that exist at the same time while it is read and rewritten.
 pub const MESSAGE_COPIES: usize = 8;
-/// The smallest budget.
 const MIN_BUDGET_BYTES: usize = 1 << 30;
 
 /// The bytes that are free. Clones are the same budget.

@@ -17,7 +17,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The timeout of each query of a check.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Gateway {

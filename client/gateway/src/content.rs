@@ -12,9 +12,7 @@ use flate2::read::{DeflateDecoder, GzEncoder, MultiGzDecoder, ZlibDecoder, ZlibE
 use std::io::{self, Read};
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
-/// The limit of the content codings of one body.
 const MAX_CODINGS: usize = 2;
-/// The unit in which a body is decompressed.
 const CHUNK_BYTES: usize = 64 << 10;
 /// The largest window of zstd in HTTP (RFC 9659), as a power of two.
 const MAX_ZSTD_WINDOW_LOG: u32 = 23;
@@ -178,7 +176,6 @@ fn unreadable() -> GatewayError {
     )
 }
 
-/// A form of UTF-16 or UTF-32.
 #[derive(Clone, Copy, Debug)]
 struct WideText {
     unit_bytes: usize,

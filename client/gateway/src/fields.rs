@@ -41,7 +41,6 @@ impl Fields {
         exact.or_else(|| self.0.iter().rposition(|field| field.name.eq_ignore_ascii_case(name)))
     }
 
-    /// The value of a field as it was written.
     fn raw(&self, name: &str) -> Option<&str> {
         self.position(name).map(|position| self.0[position].value.get())
     }

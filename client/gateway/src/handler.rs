@@ -66,7 +66,6 @@ impl Credentials {
     }
 }
 
-/// The platform that answers the requests.
 #[derive(Debug)]
 enum Platform {
     Front { front: Box<Front>, upstream: Box<Upstream> },
@@ -281,7 +280,6 @@ impl Gateway {
         }
     }
 
-    /// Answers a request that was admitted.
     async fn dispatch(
         &self,
         request: &Request,
@@ -306,7 +304,6 @@ impl Gateway {
         }
     }
 
-    /// Answers a request in place of a platform.
     async fn answer_from_sandbox(
         &self,
         sandbox: &Sandbox,

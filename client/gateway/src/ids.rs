@@ -10,7 +10,6 @@ use ring::digest;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use uuid::Builder;
 
-/// The length of an institution's code at the beginning of a message's id.
 const INSTITUTION_CODE_LENGTH: usize = 12;
 /// The longest id of a message that the ledger keeps as it is.
 const MAX_MSGID_LENGTH: usize = 30;

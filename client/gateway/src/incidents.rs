@@ -35,7 +35,6 @@ pub(crate) enum Incident {
     ClaimWaits,
 }
 
-/// The names of the kinds, in their order.
 const NAMES: [&str; 10] = [
     "aid_lost",
     "aid_astray",

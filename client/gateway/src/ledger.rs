@@ -15,7 +15,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OnceCell;
 
-/// The timeout of the query for a day's payments.
 const DAY_QUERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A personal share to pay.
@@ -491,7 +490,6 @@ impl LedgerClient {
         Ok(self.find(&reference).await?.into_iter().filter(is_ours).collect())
     }
 
-    /// True if no other payment has the reference.
     async fn has_unique_reference(&self, payment: &Payment) -> Result<bool, GatewayError> {
         Ok(self.find(&payment.reference).await?.iter().all(|other| other.payment == payment.payment))
     }

@@ -8,7 +8,6 @@ use encoding_rs::{GB18030, UTF_8};
 use std::borrow::Cow;
 use std::time::SystemTime;
 
-/// The longest code of a transaction or an institution.
 const MAX_CODE_LENGTH: usize = 12;
 
 /// The number of a reversal (冲正).

@@ -10,7 +10,6 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use std::net::IpAddr;
 use std::time::Duration;
 
-/// The time from which a request is logged as slow.
 const SLOW_REQUEST: Duration = Duration::from_secs(1);
 
 /// The counters of a gateway.

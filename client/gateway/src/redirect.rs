@@ -9,7 +9,6 @@ pub enum Target {
     Elsewhere,
 }
 
-/// The parts of an absolute address.
 struct Address<'a> {
     /// Empty if the address begins with `//`.
     scheme: &'a str,

@@ -35,12 +35,10 @@ use tokio::time::{Instant, timeout_at};
 
 /// The timeout from a connection to the head of its first request.
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-/// The timeout for the body of a request.
 const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The longest time between two requests of a connection. Programs of hospitals keep theirs open, and some
 /// cannot cope with a connection that ends just when they need it.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
-/// The limit of the head of a request.
 const MAX_HEAD_BYTES: usize = 400 << 10;
 /// The number of connections beyond `max_connections` that get a refusal. Further ones are closed at once.
 const MAX_OVERFLOW_CONNECTIONS: usize = 100;
@@ -114,7 +112,6 @@ impl Gateway {
     }
 }
 
-/// Whether a port shows `/metrics`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum MetricsAccess {
     Shown,
@@ -133,7 +130,6 @@ impl Server {
         }
     }
 
-    /// Serves the port for monitoring for ever.
     async fn monitor(self: Arc<Self>, listener: TcpListener) {
         let pages = Router::new().fallback(async move |address: Uri| {
             self.page(&address, MetricsAccess::Shown)

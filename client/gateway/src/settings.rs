@@ -217,7 +217,6 @@ impl Settings {
         }
     }
 
-    /// The limits with their names.
     fn limits(&self) -> [(&'static str, u64); 3] {
         [
             ("max_request_size", self.max_request_bytes()),
@@ -312,7 +311,6 @@ pub(crate) fn invalid(what: String) -> CliError {
     CliError::usage(what).next(tr!("docs/gateway-operation.md explains each setting"))
 }
 
-/// Reads a file that the settings name.
 fn read_file(path: &Path) -> Result<String, CliError> {
     program::text::read_unicode(path)
         .map_err(|error| invalid(tr!("cannot read {}", path.display())).because(error))

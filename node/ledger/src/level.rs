@@ -60,8 +60,7 @@ pub const IMPORT_WITHOUT_OPENING: u16 = 3;
 /// A file number may be an official one, such as `豫医保异〔2026〕3号` (rule `correction-case-number`).
 pub const OFFICIAL_FILE_NUMBERS: u16 = 4;
 
-/// Checkpoints need only their pages, and no longer the rows that older programs read. No rule depends on
-/// this.
+/// The parts in checkpoints are compressed. No rule depends on this.
 pub const PAGED_CHECKPOINTS: u16 = 4;
 
 // Level 5.

@@ -89,18 +89,18 @@ pub fn calls(api: &DescriptorPool) -> String {
         #[cfg(test)]
         use crate::tests::values::{{Random, RandomSource}};
 
-        /// Reads the verb of a transaction.
+        /// Reads the payload of a transaction.
         pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {{
             let (name, result) = match call {{ {reads} }};
             result.map_err(|error| error.within(name))
         }}
 
-        /// Writes the verb of a transaction.
+        /// Writes the payload of a transaction.
         pub fn call_to_proto(call: &Call) -> PbCall {{ match call {{ {writes} }} }}
 
         conversions! {{\n{conversions}}}
 
-        /// A random call of each verb.
+        /// A random call of each transaction type.
         #[cfg(test)]
         pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {{ vec![{random}] }}"
     )

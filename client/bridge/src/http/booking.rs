@@ -104,7 +104,6 @@ fn correction_reference(parts: &[&str]) -> String {
     format!("gongji:C:{}", short_hash(parts, 16))
 }
 
-/// A job in progress.
 struct Booking<'a, P> {
     parties: &'a P,
     job: &'a Job,
@@ -170,7 +169,6 @@ impl<P: Parties> Booking<'_, P> {
             .then(|| reported.clone())
     }
 
-    /// Notes an answer of the book.
     fn note(&mut self, reported: Reported) {
         let previous = self.report.reported.as_ref().or(self.job.reported.as_ref());
         self.report.has_gone_back |=
@@ -182,7 +180,6 @@ impl<P: Parties> Booking<'_, P> {
         self.job.owner.version(self.report.reported.as_ref().ok_or(NO_ACCOUNT)?)
     }
 
-    /// Reaches one target after the other.
     async fn reach_all(&mut self, remembered: Option<Reported>) -> Result<(), Obstacle> {
         let job = self.job;
         match remembered {

@@ -24,7 +24,6 @@ use tokio::time::sleep;
 /// The wait before the accounts are listed again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Fails if the book has refused calls.
 fn ensure_none_refused(store: &Store) -> Result<()> {
     let refused = store.state.counts.refused;
     if refused == 0 {

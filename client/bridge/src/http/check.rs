@@ -19,7 +19,6 @@ use proto::amount::format_signed;
 
 /// The amount that stays frozen during most calls. Like `AMOUNT`, it exposes rounding through floating point.
 const FROZEN: i64 = 2 * AMOUNT;
-/// The number of calls that are made at the same time.
 const CONCURRENT_CALLS: usize = 8;
 const EXCEEDED: Decision = Decision::Refused(DeclineReason::BalanceExceeded);
 
@@ -96,7 +95,6 @@ fn result_word(decision: Decision) -> &'static str {
     }
 }
 
-/// An examination in progress.
 struct Examination<'a> {
     book: &'a Book,
     person: &'a str,
@@ -207,7 +205,6 @@ impl<'a> Examination<'a> {
         Ok(decision)
     }
 
-    /// Makes a call that must be done.
     async fn expect_success(&mut self, call: &Call) -> Result<()> {
         let path = call.action.word();
         let wanted = self.figures.after(call.action, call.amount, &call.version);

@@ -40,7 +40,6 @@ fn shows(figures: &Figures, target: &Target) -> bool {
     figures.spent == target.spent && (figures.frozen == target.total || figures.frozen == with_application)
 }
 
-/// An account that does not show the ledger's figures.
 struct Difference {
     cause: String,
     /// Its row of csv.
@@ -102,7 +101,6 @@ async fn read_feed(bridge: &Bridge, store: &mut Store, feed: &mut Feed) -> Resul
     }
 }
 
-/// The numbers of accounts in a round.
 #[derive(Default)]
 struct Tally {
     asked: usize,

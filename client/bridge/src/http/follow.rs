@@ -19,12 +19,10 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep, sleep_until};
 
-/// The capacity of the queue of pages that wait for the store.
 const MAX_QUEUED_PAGES: usize = 4;
 /// The shortest time between two pages of a busy feed. Each page costs a call to the node and a loop
 /// iteration, so entries are batched for this long.
 const PAGE_INTERVAL: Duration = Duration::from_millis(20);
-/// The wait after an error of the ledger.
 const LEDGER_BACKOFF: Duration = Duration::from_millis(500);
 /// The shortest time for which a job that gets no answer keeps its connection. It limits the attempts at a
 /// book that is down.
@@ -33,13 +31,11 @@ const MIN_FAILED_JOB_TIME: Duration = Duration::from_millis(100);
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval of the probe of the book, of the slow checks, and of commits.
 const SECOND: Duration = Duration::from_secs(1);
-/// The number of probes after which the certificates are read again.
 const RELOAD_PROBES: u64 = 60;
 /// No job starts while the store lags this far behind the ledger: an id may have passed to another person in
 /// the unread part of the feed.
 const MAX_MIRROR_LAG: Duration = Duration::from_secs(30);
 
-/// Measures how far the store is behind the ledger.
 struct MirrorLag {
     /// The next status whose index the store must pass.
     awaited: LedgerStatus,
@@ -58,7 +54,6 @@ impl MirrorLag {
     }
 }
 
-/// What the reader of the feed delivers.
 enum Delivery {
     /// A page, with the last entry that the feed has passed.
     Page(FeedPage, String),
@@ -67,7 +62,6 @@ enum Delivery {
     Gap,
 }
 
-/// The end of a pass of the loop.
 enum PassEnd {
     /// Everything that was asked for is booked.
     CaughtUp,
@@ -133,7 +127,6 @@ impl Bridge {
         }
     }
 
-    /// Reads the feed into a queue, until it ends.
     async fn read_feed(self, mut feed: Feed, ledger_id: String, queue: mpsc::Sender<Result<Delivery>>) {
         let mut pace = interval(PAGE_INTERVAL);
         pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -314,7 +307,6 @@ impl Bridge {
         }
     }
 
-    /// Counts the events of a page, and applies them.
     fn apply(&self, tables: &mut Tables<'_>, page: &FeedPage) -> Result<()> {
         self.monitor.events.inc_by(page.events.len() as u64);
         for event in &page.events {

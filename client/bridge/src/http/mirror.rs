@@ -13,7 +13,6 @@ use client::v1::{BookAccount, FeedEvent, JoinUndone, OpenApplication, PersonEnro
 use program::message;
 use std::time::{Duration, Instant};
 
-/// The interval of commits while a list arrives.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The error for nodes of another ledger than the store's.

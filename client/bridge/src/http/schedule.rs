@@ -16,7 +16,6 @@ const MAX_JOB_TARGETS: usize = 32;
 /// The backoff after an obstacle. It doubles with each further one.
 const MIN_BACKOFF_MS: u64 = 200;
 const MAX_BACKOFF_MS: u64 = 5_000;
-/// The longest backoff while a donor waits.
 const MAX_APPLICATION_BACKOFF_MS: u64 = 1_000;
 /// Once an account's first version is this old, its disappearance is not attributed to a restore of the book.
 const ESTABLISHED_AGE_MS: u64 = 86_400_000;

@@ -26,10 +26,8 @@ use std::path::{Path, PathBuf};
 const FORMAT: u32 = 2;
 const FILE: &str = "store.redb";
 const CACHE_BYTES: usize = 64 << 20;
-/// The number of accounts in a page of a scan.
 const PAGE_ACCOUNTS: usize = 1_000;
 
-/// A position as a key: its index, and the rest.
 type PositionKey = (u64, u32, u32, u32);
 
 const STATE: TableDefinition<(), &[u8]> = TableDefinition::new("state");

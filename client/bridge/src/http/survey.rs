@@ -12,7 +12,6 @@ use std::pin::pin;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The wait before a book that does not answer is asked again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// An account of the store, with the book's answer about it.

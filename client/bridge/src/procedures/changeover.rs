@@ -36,7 +36,6 @@ pub enum StartingPoint {
     Again,
 }
 
-/// Fails if the book has refused calls, or has not been able to do them.
 fn check_none_waiting(progress: &Progress) -> Result<()> {
     let what = match (progress.refused, progress.waiting) {
         (_, 0) => return Ok(()),
@@ -48,7 +47,6 @@ fn check_none_waiting(progress: &Progress) -> Result<()> {
     )))
 }
 
-/// The money that the ledger holds of all accounts.
 struct HeldTotal {
     accounts: i64,
     /// The sum in yuan.

@@ -180,7 +180,6 @@ impl Cursor {
     }
 }
 
-/// Reads the version from a row that begins with it and the province.
 fn version_of(row: &Row, province: &str) -> Result<i64> {
     let version = row.number(0)?;
     if version > VERSION {

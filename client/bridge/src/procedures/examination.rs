@@ -27,7 +27,6 @@ fn fault(what: Message) -> BridgeError {
         .next(message!("docs/bridge-procedures.md has the rules, under \"Procedures\""))
 }
 
-/// An account under examination.
 struct Examination<'a> {
     database: &'a mut Connection,
     person: &'a str,

@@ -109,7 +109,6 @@ struct Follower<'a> {
 }
 
 impl Follower<'_> {
-    /// Lets the next transaction do less than the one that has failed.
     fn shrink_batch(&mut self) {
         self.batch_size = self.last_batch_size.clamp(1, self.batch_size).div_ceil(2);
         if let [person] = &std::mem::take(&mut self.called)[..] {
@@ -117,7 +116,6 @@ impl Follower<'_> {
         }
     }
 
-    /// Waits until the task may call the book.
     async fn wait_until_may_book(&self, database: &mut Connection) -> Result<(Cursor, LedgerStatus)> {
         let Bridge { ledger, monitor, .. } = self.bridge;
         loop {
@@ -235,7 +233,6 @@ impl Follower<'_> {
         }
     }
 
-    /// Begins a transaction.
     async fn lock(&mut self, database: &mut Connection, status: &LedgerStatus) -> Result<Cursor> {
         let mut cursor = Cursor::lock(database, &self.bridge.ledger.province).await?;
         cursor.check_cluster(&status.cluster)?;
@@ -403,7 +400,6 @@ fn has_changed(earlier: &LedgerStatus, later: &LedgerStatus) -> bool {
     earlier.cluster != later.cluster || earlier.since() != later.since()
 }
 
-/// Counts and logs what a transaction has done.
 fn report(monitor: &Monitor, batch: &Batch, made: &Made) {
     for action in &made.done {
         monitor.calls.get_or_create(&[("procedure", action.word())]).inc();

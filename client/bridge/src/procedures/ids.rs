@@ -69,7 +69,6 @@ impl Plan {
         self.account(id).free_id(index);
     }
 
-    /// Gives open applications to the new id of their donor.
     fn move_donors(&mut self, new_ids: &BTreeMap<&str, &str>) {
         for application in self.applications.values_mut().filter(|application| !application.stage.has_ended())
         {

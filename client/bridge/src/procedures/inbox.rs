@@ -12,7 +12,6 @@ use tokio::time::timeout;
 
 /// The limit of events in one transaction, unless one log entry has more.
 pub const MAX_BATCH_EVENTS: usize = 1_000;
-/// The capacity of the queue of pages that wait for the database.
 const MAX_QUEUED_PAGES: usize = 16;
 
 /// The part of the feed that has arrived, and is not booked. A task of its own reads on while the database

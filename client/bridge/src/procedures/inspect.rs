@@ -23,9 +23,7 @@ use std::time::{Duration, Instant};
 
 /// The view of the province's own book, unless another one is named.
 const BOOK_VIEW: &str = "book_balances";
-/// The view over the bridge's tables.
 const BRIDGE_VIEW: &str = "gongji_balances";
-/// The pause before another snapshot is taken.
 const SNAPSHOT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Tries everything that the bridge needs, and prints a line for each thing that works.

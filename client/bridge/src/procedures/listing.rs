@@ -19,7 +19,6 @@ use program::message;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
-/// The number of applications that are read at once.
 const PAGE_APPLICATIONS: usize = 1_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -54,7 +54,6 @@ use std::time::Duration;
 /// The timeout of the statements of `init`, which may index and fill large tables.
 const INIT_TIMEOUT: Duration = Duration::from_secs(3_600);
 
-/// The error for a command or an option that only a book by HTTP has.
 fn only_by_http(what: &str, next: &str) -> BridgeError {
     BridgeError::new(Exit::Usage, message!("{} is only for a book by HTTP", what)).next(next)
 }

@@ -166,7 +166,6 @@ pub fn owners<'a>(event: &'a FeedEvent, province: &'a str) -> impl Iterator<Item
     own.chain(renamed.into_iter().flatten()).map(String::as_str).chain(changed_ids(event))
 }
 
-/// What happens to the frozen money of an application that ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum FrozenMoney {
     /// It has funded the quota, so it stays frozen.

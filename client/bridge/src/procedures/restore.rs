@@ -17,7 +17,6 @@ use program::message;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// The longest wait for the first page of a feed.
 const FEED_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The answer of the nodes to a reader that resumes at an index.

@@ -21,7 +21,6 @@ const SPENT: &str = "CASE WHEN kind IN ('SPENT', 'PAID_OUT', 'SENT') THEN amount
      WHEN kind IN ('GIVEN_BACK', 'RECEIVED', 'CREDITED') THEN -amount ELSE 0 END";
 /// The effect of such a row on the money that the book has handed to the ledger.
 const HANDED_OVER_SQL: &str = "CASE kind WHEN 'FUNDED' THEN amount WHEN 'DEBITED' THEN -amount ELSE 0 END";
-/// The number of accounts that are changed at once.
 const PAGE_ACCOUNTS: usize = 1_000;
 
 /// Fails if older tables are in use, and the nodes cannot list their accounts. The older bridge can then go

@@ -1,6 +1,5 @@
 //! Enumerations that the tables store as words.
 
-/// Defines an enumeration that the tables store as words.
 macro_rules! words {
     ($(#[$about:meta])* $name:ident { $($(#[$doc:meta])* $variant:ident = $word:literal,)* }) => {
         $(#[$about])*

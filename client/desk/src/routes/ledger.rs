@@ -12,7 +12,6 @@ use percent_encoding::percent_decode_str;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The deadline of a query with all its attempts.
 const DEADLINE: Duration = Duration::from_secs(10);
 /// The beginnings of the paths that pages ask for.
 const RECORDS: &str = "activity applications areas bills cases cluster decisions holds institutions months offers payments persons \

@@ -17,7 +17,6 @@ pub const FILE_NAME: &str = "items.redb";
 /// The format of the tables and their values. Format 1 lacks the state `Applied`, and has other search terms
 /// or none. Format 2 lacks the state `Lost`.
 const FORMAT: u32 = 3;
-/// The most items in a list.
 const MAX_LISTED_ITEMS: usize = 50;
 /// The number of transactions after which a list ends early.
 const MAX_LISTED_STEPS: usize = 5_000;
@@ -31,7 +30,6 @@ const OWNER: TableDefinition<(), (u32, &str)> = TableDefinition::new("owner");
 const NAME: TableDefinition<(), &str> = TableDefinition::new("name");
 /// The number of times that an item was stored.
 const CHANGES: TableDefinition<(), u64> = TableDefinition::new("changes");
-/// All items as JSON, by their ids.
 const ITEMS: TableDefinition<u128, &[u8]> = TableDefinition::new("items");
 const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
 const OPEN: TableDefinition<u128, ()> = TableDefinition::new("open");

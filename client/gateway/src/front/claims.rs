@@ -14,7 +14,6 @@ use crate::ledger::LedgerClient;
 use crate::message::Request;
 use crate::{book, clock};
 
-/// The longest period of a claim.
 const MAX_CLAIM_DAYS: usize = 366;
 /// If a claim's period cannot be read, the institution must have had no aid in this many recent days.
 const RECENT_DAYS: u32 = 92;

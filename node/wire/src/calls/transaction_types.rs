@@ -4,7 +4,7 @@ use super::*;
 #[cfg(test)]
 use crate::tests::values::{Random, RandomSource};
 
-/// Reads the verb of a transaction.
+/// Reads the payload of a transaction.
 pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
     let (name, result) = match call {
         PbCall::Genesis(message) => ("genesis", Read::read(message).map(Call::Genesis)),
@@ -159,7 +159,7 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
     result.map_err(|error| error.within(name))
 }
 
-/// Writes the verb of a transaction.
+/// Writes the payload of a transaction.
 pub fn call_to_proto(call: &Call) -> PbCall {
     match call {
         Call::Genesis(payload) => PbCall::Genesis(payload.write()),
@@ -332,7 +332,7 @@ conversions! {
     ReportSums { day, classes, agree }
 }
 
-/// A random call of each verb.
+/// A random call of each transaction type.
 #[cfg(test)]
 pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
     vec![

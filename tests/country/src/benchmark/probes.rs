@@ -23,7 +23,7 @@ pub struct Samples {
     pub majority_trips: Vec<Duration>,
     /// Appends to a file beside those of the nodes, each with its sync.
     pub syncs: Vec<Duration>,
-    /// Linearizable reads at a province's node. A gateway's forecast is one.
+    /// Linearizable reads at a province's node. A gateway's dry run is one.
     pub reads: Vec<Duration>,
 }
 

@@ -3,8 +3,8 @@
 //! The floor is the sum of the round trips and syncs that follow one another in a settlement with aid, each
 //! at the shortest that was measured before the load, so that a busy machine does not raise it:
 //!
-//! 1. A gateway's forecast is a linearizable read. The province's node asks the leader for a read index, and
-//!    the leader has a majority confirm that it still leads. A platform's forecast stays in the province.
+//! 1. A gateway's dry run is a linearizable read. The province's node asks the leader for a read index, and
+//!    the leader has a majority confirm that it still leads. A platform's dry run stays in the province.
 //! 2. The payment is forwarded to the leader, and is committed once a majority has synced it. The leader's
 //!    own sync runs meanwhile.
 //!

@@ -71,7 +71,6 @@ impl From<Failure> for BridgeError {
     }
 }
 
-/// The result of a statement, as a driver returns it.
 type Outcome<T> = std::result::Result<T, Failure>;
 
 /// A connection. Drop it after an error, which rolls its transaction back.
@@ -86,12 +85,10 @@ pub struct Connection {
     timeout: Duration,
 }
 
-/// The error of a database.
 fn database_error(cause: impl Display) -> BridgeError {
     BridgeError::new(Exit::InputOutput, message!("database: {}", cause))
 }
 
-/// The error of a connection.
 fn connection_error(error: &(dyn std::error::Error + 'static)) -> BridgeError {
     database_error(program::tls::explain(error).unwrap_or_else(|| with_causes(error).into()))
 }
@@ -102,7 +99,6 @@ pub fn no_tables() -> BridgeError {
         .next("gongji-bridge init")
 }
 
-/// The error of a server that cannot run the bridge's SQL.
 fn unsuitable_server(lack: Message) -> BridgeError {
     BridgeError::new(Exit::Usage, lack).next(supported_servers_advice())
 }

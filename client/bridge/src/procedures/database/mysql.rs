@@ -14,7 +14,6 @@ use rustls::ClientConfig;
 use std::sync::Arc;
 use tokio::task::AbortHandle;
 
-/// The number of the error for a table that does not exist.
 const NO_SUCH_TABLE: u16 = 1146;
 /// The numbers of the errors for SQL that a server does not know, or does not support.
 const UNKNOWN_SQL: [u16; 2] = [1064, 1235];

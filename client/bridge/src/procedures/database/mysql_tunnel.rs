@@ -23,7 +23,6 @@ const TLS_BIT: u8 = 0x08;
 const TLS_REQUEST_BYTES: usize = 32;
 /// The distance in the greeting from the end of the server's version to the second byte of the capabilities.
 const GREETING_TLS_OFFSET: usize = 15;
-/// The limit of a packet of the login.
 const MAX_LOGIN_BYTES: usize = 1 << 16;
 /// The first bytes of the server's packets.
 const OK: u8 = 0x00;

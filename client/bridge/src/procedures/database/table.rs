@@ -112,7 +112,6 @@ impl Table {
         self.columns.iter().map(|(name, _)| format!("{prefix}{name}")).collect::<Vec<_>>().join(", ")
     }
 
-    /// Writes the JSON in a row in ASCII.
     fn escape(&self, row: &mut Value) {
         for (value, (_, column)) in row.as_array_mut().into_iter().flatten().zip(self.columns) {
             if let (Value::String(json), Column::Json) = (value, column) {
