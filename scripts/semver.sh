@@ -23,6 +23,8 @@ if [ ! -f "$work/$release.json" ]; then
   git archive $release | tar --extract -C "$work/$release"
   (
     cd "$work/$release"
+    # The changelog has the step for these names.
+    find client/rust/src -name '*.rs' -exec sed -Ei 's/\bReceipt\b/Success/g; s/\bVerb\b/TransactionType/g; s/\breceipt\b([^(]|$)/success\1/g' {} +
     document gongji-client "$work/$release.json"
   )
 fi
