@@ -143,12 +143,6 @@ pub const MAX_PROPOSAL_DAYS: u16 = 365;
 /// The most donors that a policy may allow one beneficiary. This limits the work of one payment.
 pub const MAX_DONORS: u16 = 256;
 
-/// Rows that the audit reads at a time.
-pub const AUDIT_PAGE_ROWS: usize = 1_024;
-
-/// Accounts, relations or requests that the audit compares in one pass. This limits its memory.
-pub const AUDIT_PASS_ROWS: usize = 1 << 20;
-
 /// Findings that an audit lists. Further ones are only counted.
 pub const MAX_FINDINGS: usize = 1_000;
 
