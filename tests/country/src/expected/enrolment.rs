@@ -8,6 +8,9 @@ use crate::parties::register::Entry;
 /// The months for which an employee keeps her relations without a job.
 pub const GAP_MONTHS: u8 = 3;
 
+/// The words for the rows of a person who has moved, and lost her job, between two exports.
+pub const NEEDS_MOVE: &str = "stopped in another area";
+
 /// The consequence of a person's rows in an export.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
@@ -31,6 +34,11 @@ pub fn rank(insurance: Insurance, status: Status) -> u8 {
 
 pub fn is_out_of_work(insurance: Insurance, status: Status) -> bool {
     insurance == Insurance::Employee && matches!(status, Status::Stopped | Status::Arrears)
+}
+
+/// True if a row has an insurance as stopped in another area. A late file cannot say whether the person has moved there.
+fn is_stopped_elsewhere(row: &Entry, insurance: &Entry) -> bool {
+    row.status == Status::Stopped && row.insurance == insurance.insurance && row.area != insurance.area
 }
 
 /// Judges the rows of a person whom the ledger knows.
@@ -75,6 +83,11 @@ pub fn verdict(country: &Country, index: usize, province: &str, rows: &[Entry]) 
             return Verdict::Rejected("another insurance");
         }
         (_, Some(Entry { status: Terminated, .. }), Terminated) => in_ledger,
+        (_, Some(row @ Entry { status: Terminated, .. }), _)
+            if country.has_relation(index) && rows.iter().any(|other| is_stopped_elsewhere(other, &row)) =>
+        {
+            return Verdict::Rejected(NEEDS_MOVE);
+        }
         (_, Some(row), _) => row,
     };
     if row == in_ledger { Verdict::Nothing } else { Verdict::Changes(row) }

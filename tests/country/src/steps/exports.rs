@@ -4,13 +4,14 @@
 use super::till;
 use crate::applications::read_answers;
 use crate::country::Country;
+use crate::deployment::ledger::Role;
 use crate::deployment::programs::Invocation;
-use crate::expected::enrolment::{Verdict, verdict};
+use crate::expected::enrolment::{NEEDS_MOVE, Verdict, verdict};
 use crate::parties::people::Status;
 use crate::parties::register::{Entry, Export};
 use crate::story::Subject;
 use rand::seq::{IndexedRandom, IteratorRandom, SliceRandom};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::fs;
 use tests::program;
 
@@ -188,7 +189,19 @@ async fn load(country: &mut Country, code: &'static str) {
     for (person, verdict) in verdicts {
         let rejection = rejects.lines().find(|line| line.contains(&country.people[person].number));
         follow(country, code, person, verdict, rejection);
+        if verdict == Verdict::Rejected(NEEDS_MOVE) {
+            let stopped = export[&person].iter().find(|row| row.status == Status::Stopped);
+            move_by_hand(country, code, person, *stopped.expect("a stopped row")).await;
+        }
     }
+}
+
+/// Does what a rejected row says: the province sends the move, and the new city loads the stop.
+async fn move_by_hand(country: &mut Country, code: &'static str, person: usize, stopped: Entry) {
+    let fields = json!({"person": country.people[person].id, "to": stopped.area});
+    country.demand(&Role::Province(code), "move_within_province", fields).await;
+    country.note_change(person, Entry { status: country.people[person].status, ..stopped });
+    load_in_city(country, person, stopped).await;
 }
 
 /// Checks what the load has said about a person, and notes what it must have done.
