@@ -8,7 +8,7 @@
 //! # use std::path::Path;
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! let path = Path::new("journal.jsonl");
-//! let mut file = program::files::PartialFile::create(files::with_suffix(path, ".part"))?;
+//! let mut file = program::files::PartialFile::create(program::files::with_suffix(path, ".part"))?;
 //! file.write(b"{}\n")?;
 //! file.sync()?;
 //! file.rename(path)?;

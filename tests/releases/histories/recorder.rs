@@ -1,5 +1,6 @@
-//! Records every log entry that the contract applies. `scripts/record-history.sh` compiles this file into a release, so it
-//! uses only names that all releases have. `node/ledger/tests/releases/record.rs` reads what it writes.
+//! Records every log entry that the contract applies. `scripts/record-history.sh` compiles this file into a
+//! release, so it uses only names that all releases have. `node/ledger/tests/releases/record.rs` reads what
+//! it writes.
 
 extern crate std;
 
@@ -8,7 +9,8 @@ use crate::{Answer, At, Call, Refusal, State, Transaction};
 use std::io::Write;
 use std::vec::Vec;
 
-/// Applies an entry, and appends it to the file of the running test. `senders` is empty in a release without senders.
+/// Applies an entry, and appends it to the file of the running test. `senders` is empty in a release without
+/// senders.
 pub(crate) fn record(
     state: &mut State,
     at: At,

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 const PAGES: [&str; 2] = ["rules.md", "rules-earlier.md"];
 
 /// The folders whose Rust files may cite rules.
-const SOURCE_FOLDERS: [&str; 5] = ["bridge", "client", "gateway", "node", "tests"];
+const SOURCE_FOLDERS: [&str; 3] = ["client", "node", "tests"];
 
 fn in_workspace(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)

@@ -25,7 +25,7 @@ fn open(dir: &Path) -> Store {
             opened => break opened.expect("open"),
         }
     };
-    if store.index.get(HEAD_KEY).expect("read").is_some() {
+    if [HEAD_KEY, END_NAME].iter().any(|key| store.index.get(key).expect("read").is_some()) {
         stored_parts(&store).expect("whole");
     }
     store
@@ -54,7 +54,7 @@ fn write_legacy_rows(store: &Store, rows: &Rows) {
     let mut changes: Vec<KvChange> = rows.keys().map(|name| (name.clone(), location(name))).collect();
     changes.push((END_NAME.to_vec(), Some(with_checksum(codec::encode(&manifest(store))))));
     changes.push((HEAD_KEY.to_vec(), None));
-    store.index.write_batch(changes).expect("written");
+    store.index.write_batch(changes).and_then(|()| store.index.sync()).expect("written");
 }
 
 /// Writes these parts as the next checkpoint, and notes them in a map.
@@ -251,6 +251,7 @@ fn files_that_sled_has_forgotten_are_entered_again() {
     let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
+    write_legacy_rows(&store, &rows);
     drop(store);
     copy_dir(&dir.path().join("index"), old.path());
     let store = open(dir.path());
@@ -270,6 +271,7 @@ fn files_behind_a_gap_do_not_come_back() {
     let mut rows = Rows::new();
     let store = open(dir.path());
     write(&store, &mut rows, &[(1, Some(vec![1; 100]))]);
+    write_legacy_rows(&store, &rows);
     drop(store);
     copy_dir(&dir.path().join("index"), old.path());
     let store = open(dir.path());

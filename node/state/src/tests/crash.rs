@@ -87,23 +87,18 @@ fn a_crash_at_any_step_of_checkpoint_and_snapshot_loses_nothing() {
 }
 
 #[test]
-fn a_crash_while_many_parts_are_entered_or_files_are_compacted_loses_nothing() {
-    // Only older programs need a row for each part.
+fn a_crash_while_files_are_compacted_loses_nothing() {
     let mut log = TestLog::at_level(26, Shape { entries: 20, ..SHAPE }, 1);
     log.register_areas(321_000..325_200);
     (326_000..326_070).for_each(|code| log.register_areas(code..code + 1));
     let root = temp_dir();
-    let [large, compact] =
-        ["parts entered", "compacting"].map(|from| CrashRecorder::new(root.path(), 1, from));
-    let both = [large.clone(), compact.clone()];
-    let steps = Steps::new(move |step| both.iter().for_each(|one| one.record(step)));
-    let state = State::open(root.path(), StateSettings { steps, ..small_settings() }).expect("open");
+    let compact = CrashRecorder::new(root.path(), 1, "compacting");
+    let state = State::open(root.path(), compact.settings()).expect("open");
     for upto in 20..=log.entries.len() as u64 {
         log.replay(&state, upto).expect("apply");
         state.checkpoint().expect("checkpoint");
     }
     log.assert_consistent(&state, "after files were compacted");
-    assert_all_recover(&log, large.images(&["parts entered"]));
     assert_all_recover(&log, compact.images(&COMMIT_STEPS));
     let left = files::list(&root.path().join("sm/gen-1/parts")).expect("parts").len();
     assert!(left < 64, "{left} files");
@@ -111,7 +106,7 @@ fn a_crash_while_many_parts_are_entered_or_files_are_compacted_loses_nothing() {
 
 #[test]
 fn a_crash_while_a_crash_is_repaired_loses_nothing() {
-    // With rows for older programs, and without.
+    // Before and after the rule level that compresses the parts.
     for first in [20, 70] {
         crash_twice(&TestLog::random(22, SHAPE), first);
     }
@@ -138,14 +133,19 @@ fn crash_twice(log: &TestLog, first: u64) {
 
 #[test]
 fn a_crash_while_a_state_is_rebuilt_loses_nothing() {
-    // The parts are copied for older programs, and linked otherwise.
-    crash_while_rebuilt(&TestLog::at_level(27, SHAPE, 1), &COMMIT_STEPS);
-    crash_while_rebuilt(&TestLog::random(27, SHAPE), &COMMIT_STEPS[2..]);
+    // The parts of a single file are copied, and those of a folder are linked.
+    let log = TestLog::random(27, SHAPE);
+    crash_while_rebuilt(&log, true, &COMMIT_STEPS);
+    crash_while_rebuilt(&log, false, &COMMIT_STEPS[2..]);
 }
 
-fn crash_while_rebuilt(log: &TestLog, steps: &[&'static str]) {
+fn crash_while_rebuilt(log: &TestLog, is_single_file: bool, steps: &[&'static str]) {
     let (root, state) = replayed(log, 60);
-    state.build_snapshot().expect("snapshot");
+    let snapshot = state.build_snapshot().expect("snapshot");
+    if is_single_file {
+        single_file(&snapshot).expect("written");
+        std::fs::remove_dir_all(&snapshot.path).expect("removed");
+    }
     state.close();
     drop(state);
     std::fs::remove_dir_all(root.path().join("sm")).expect("removed");
