@@ -110,7 +110,7 @@ pub struct Record {
     pub unchecked_in: Vec<String>,
 }
 
-/// The numbers of accounts in each condition.
+/// Totals over all accounts. Each field counts accounts, except `total` and the open `applications`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
     pub with_money: i64,

@@ -6,7 +6,7 @@ use prost_types::Timestamp;
 use std::time::{Duration, SystemTime};
 
 const HOUR: Duration = Duration::from_secs(3_600);
-/// Longer than the error of a wrong time zone.
+/// The length of a long loss. It exceeds the eight hours between UTC and Beijing time.
 const LONG_LOSS: Duration = Duration::from_secs(9 * 3_600);
 /// A platform's simulated clock lag, within the allowed five minutes.
 const CLOCK_LAG: Duration = Duration::from_secs(240);

@@ -16,7 +16,7 @@ use core::cmp::Ordering;
 /// The order of insurances, from the lowest to the highest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rank {
-    /// Stopped or terminated.
+    /// Stopped or terminated, or the person has died.
     Ended,
     /// In arrears.
     Arrears,
