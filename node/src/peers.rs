@@ -13,13 +13,13 @@ use tonic::Status;
 /// The timeout for another node's status.
 pub(crate) const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time in which each voter calls all others, to compare clocks.
-pub(crate) const CALL_INTERVAL: Duration = Duration::from_secs(3);
+pub(crate) const CLOCK_CHECK_INTERVAL: Duration = Duration::from_secs(3);
 /// The digest index with which a request asks for the digest of the last applied entry.
-pub(crate) const NEWEST_DIGEST: u64 = 0;
+pub(crate) const NEWEST_DIGEST_INDEX: u64 = 0;
 /// The timeout for passing revocation lists from one node to another.
-const LISTS_TIMEOUT: Duration = Duration::from_secs(60);
+const REVOCATION_LISTS_TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum size of another node's revocation lists.
-const MAX_LISTS_BYTES: usize = 8 << 20;
+const MAX_REVOCATION_LISTS_BYTES: usize = 8 << 20;
 
 /// How much of its status another node is asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,8 +59,9 @@ impl Peers {
 
     /// The statuses of all other members that respond, with their newest digests.
     pub async fn statuses(&self, detail: StatusDetail) -> BTreeMap<NodeId, pb::NodeStatusResponse> {
-        let fetch =
-            |node, member| async move { self.fetch_status(node, &member, NEWEST_DIGEST, detail).await.ok() };
+        let fetch = |node, member| async move {
+            self.fetch_status(node, &member, NEWEST_DIGEST_INDEX, detail).await.ok()
+        };
         self.call_all(fetch).await
     }
 
@@ -106,9 +107,9 @@ impl Peers {
     ) -> Result<Bytes, Status> {
         let client = self.pool.client_at(node, member.peer.clone(), TrafficClass::Control);
         let client = client.map_err(|error| Status::unavailable(error.to_string()))?;
-        let mut client = client.max_decoding_message_size(MAX_LISTS_BYTES);
+        let mut client = client.max_decoding_message_size(MAX_REVOCATION_LISTS_BYTES);
         let request = pb::RevocationListsRequest { header: Some(self.pool.header(node, member)), lists };
-        let reply = tokio::time::timeout(LISTS_TIMEOUT, client.revocation_lists(request)).await;
+        let reply = tokio::time::timeout(REVOCATION_LISTS_TIMEOUT, client.revocation_lists(request)).await;
         Ok(reply.map_err(|_| Status::deadline_exceeded("no answer"))??.into_inner().lists)
     }
 
@@ -117,6 +118,6 @@ impl Peers {
     pub fn is_link_one_way(&self, node: NodeId) -> bool {
         let Some(last_call) = self.consensus.last_call(node) else { return false };
         let Some(failing_since) = self.verdicts.failing_since(node) else { return false };
-        last_call > failing_since && last_call.elapsed() < CALL_INTERVAL
+        last_call > failing_since && last_call.elapsed() < CLOCK_CHECK_INTERVAL
     }
 }

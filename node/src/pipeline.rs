@@ -16,7 +16,7 @@ const MAX_EXTRA_ROUNDS: usize = 24;
 /// The latency from which extra rounds are allowed.
 const SLOW_LATENCY: Duration = Duration::from_millis(20);
 /// The shortest delay before an extra round. Each round costs every voter a message, and each entry a sync.
-const MIN_INTERVAL: Duration = Duration::from_millis(8);
+const MIN_EXTRA_ROUND_DELAY: Duration = Duration::from_millis(8);
 /// The nth extra round waits for n times the latency, divided by this. So the first ones start quickly, and
 /// no load uses them all up before the oldest has ended.
 const PACING_DIVISOR: u32 = 256;
@@ -67,7 +67,7 @@ impl Pipeline {
         }
         let permit = acquire(&self.extra).await;
         let taken = MAX_EXTRA_ROUNDS - self.extra.available_permits();
-        tokio::time::sleep(MIN_INTERVAL.max(latency * taken as u32 / PACING_DIVISOR)).await;
+        tokio::time::sleep(MIN_EXTRA_ROUND_DELAY.max(latency * taken as u32 / PACING_DIVISOR)).await;
         permit
     }
 }
@@ -113,7 +113,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn between_provinces_a_round_begins_at_each_interval() {
-        let round_trips = MIN_INTERVAL * 15 / 2;
+        let round_trips = MIN_EXTRA_ROUND_DELAY * 15 / 2;
         assert_eq!(rounds_in_flight(Pipeline::adaptive(1), round_trips).await, 1 + 7);
     }
 }

@@ -19,7 +19,7 @@ mod lanes;
 mod queue;
 pub(crate) mod screening;
 
-pub(crate) use admission::Admission;
+pub(crate) use admission::AdmissionPermit;
 pub use admission::RETRY_AFTER;
 
 use crate::health::durations::CommitTimes;
@@ -34,8 +34,8 @@ use ledger::{Answer, Senders, Stamp, codec, level};
 use proto::counted::SHORT_MAX;
 use proto::status;
 use proto::v1::Reason;
-use queue::{Group, Queue, answer_waiters};
-use screening::Screening;
+use queue::{EntryGroup, Queue, answer_waiters};
+use screening::PanicScreening;
 use state::State;
 use state::batch::{Answers, Batch, SignedTransactions};
 use std::sync::Arc;
@@ -130,7 +130,7 @@ impl Proposer {
         fatal: &FatalSignal,
     ) -> Proposer {
         let commit_times = CommitTimes::default();
-        let screening = Screening::new(state.clone());
+        let screening = PanicScreening::new(state.clone());
         let forwarder = Arc::new(Forwarder { consensus, pool, commit_times, state, screening });
         let admission = AdmissionControl::new();
         let queues = Lane::ALL.map(|lane| {
@@ -152,7 +152,7 @@ impl Proposer {
     }
 
     /// The check for transactions that would panic, if it is on.
-    pub(crate) fn screening(&self) -> Option<&Screening> {
+    pub(crate) fn screening(&self) -> Option<&PanicScreening> {
         Some(&self.forwarder.screening).filter(|screening| screening.is_on())
     }
 
@@ -163,7 +163,7 @@ impl Proposer {
 
     /// Admits a long message before it is decoded, so that shedding it costs little. Returns none for a short
     /// message, whose lane is not known yet.
-    pub(crate) fn admit_early(&self, count: usize) -> Result<Option<Admission>, ProposeError> {
+    pub(crate) fn admit_early(&self, count: usize) -> Result<Option<AdmissionPermit>, ProposeError> {
         if count <= SHORT_MAX {
             return Ok(None);
         }
@@ -176,7 +176,7 @@ impl Proposer {
     pub(crate) async fn submit_admitted(
         &self,
         content: SignedTransactions,
-        admission: Option<Admission>,
+        admission: Option<AdmissionPermit>,
     ) -> Decision {
         let admission = match admission {
             Some(admission) => admission,
@@ -201,7 +201,7 @@ impl Proposer {
         self.decide(content, admission, Submitter::Peer).await
     }
 
-    fn admit(&self, content: &SignedTransactions, lane: Lane) -> Result<Admission, ProposeError> {
+    fn admit(&self, content: &SignedTransactions, lane: Lane) -> Result<AdmissionPermit, ProposeError> {
         self.admission.admit(lane, content.transactions.len()).ok_or(ProposeError::Overloaded)
     }
 
@@ -209,7 +209,7 @@ impl Proposer {
     async fn decide(
         &self,
         content: SignedTransactions,
-        admission: Admission,
+        admission: AdmissionPermit,
         submitter: Submitter,
     ) -> Decision {
         // A follower keeps the lanes apart, because the leader infers a group's lane from its transactions.
@@ -278,11 +278,11 @@ struct Forwarder {
     /// The commit latencies of the entries that this node has proposed.
     commit_times: CommitTimes,
     state: State,
-    screening: Screening,
+    screening: PanicScreening,
 }
 
 /// Transactions as they are sent to the leader.
-struct Encoded {
+struct EncodedTransactions {
     transactions: Bytes,
     senders: Bytes,
     count: usize,
@@ -302,9 +302,9 @@ impl Forwarder {
     ///
     /// Returns as soon as the group has its index in the log, so that groups keep their order. A
     /// task waits for the answers. The slot is released once the group is decided.
-    async fn decide(self: Arc<Self>, group: Group, slot: Slot) {
+    async fn decide(self: Arc<Self>, group: EntryGroup, slot: Slot) {
         let begun_at = Instant::now();
-        let Group { lane, content, submitter, waiters } = group;
+        let EntryGroup { lane, content, submitter, waiters } = group;
         let stamp = if self.consensus.leads() { self.consensus.stamp().await } else { None };
         let Some(stamp) = stamp else {
             host::spawn(async move {
@@ -370,7 +370,7 @@ impl Forwarder {
         }
 
         let started = Instant::now();
-        let encoded = Encoded {
+        let encoded = EncodedTransactions {
             transactions: codec::encode(content).into(),
             senders: codec::encode(&content.senders).into(),
             count: content.transactions.len(),
@@ -427,7 +427,7 @@ impl Forwarder {
         leader: NodeId,
         member: &Member,
         lane: Lane,
-        encoded: &Encoded,
+        encoded: &EncodedTransactions,
     ) -> Decision {
         let class = if lane == Lane::Bulk { TrafficClass::Entries } else { TrafficClass::Control };
         let client = self.pool.client(leader, member, class);

@@ -49,12 +49,12 @@ const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The maximum number of reads that may wait for the leader.
 const MAX_WAITING_READS: usize = 65_536;
 
-type IndexSender = oneshot::Sender<Result<u64, ReadError>>;
+type ReadIndexSender = oneshot::Sender<Result<u64, ReadError>>;
 
 /// Delays reads until this node's state is fresh enough.
 #[derive(Clone)]
 pub struct Reads {
-    requests: mpsc::Sender<IndexSender>,
+    requests: mpsc::Sender<ReadIndexSender>,
     applied: watch::Receiver<u64>,
 }
 
@@ -101,7 +101,7 @@ struct ReadIndexBatcher {
 }
 
 impl ReadIndexBatcher {
-    async fn run(self, mut receiver: mpsc::Receiver<IndexSender>) {
+    async fn run(self, mut receiver: mpsc::Receiver<ReadIndexSender>) {
         let batcher = Arc::new(self);
         let pipeline = Pipeline::adaptive(1);
         loop {
@@ -116,7 +116,7 @@ impl ReadIndexBatcher {
     }
 
     /// Makes one round for reads that have all arrived before it.
-    async fn answer(self: Arc<Self>, waiting: Vec<IndexSender>, slot: Slot) {
+    async fn answer(self: Arc<Self>, waiting: Vec<ReadIndexSender>, slot: Slot) {
         let begun_at = Instant::now();
         let index = tokio::time::timeout(READ_TIMEOUT, self.fetch_read_index()).await;
         let index = index.unwrap_or(Err(ReadError::NoLeader));

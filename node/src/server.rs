@@ -10,14 +10,14 @@ mod wiring;
 use crate::console::{self, ConsoleSettings};
 use crate::health::audit_log::AuditLog;
 use crate::health::start_progress::StartProgress;
-use crate::offline::data_dir::{DataDir, Expected};
+use crate::offline::data_dir::{DataDir, ExpectedDirState};
 use crate::propose::Proposer;
 use crate::raft::consensus::RaftSettings;
 use crate::raft::log::LogSettings;
 use crate::raft::transport::{ConnectionPool, Transport};
 use crate::raft::{Consensus, Member, NodeId, salvage};
 use crate::read::Reads;
-use crate::service::shared::{Addresses, Shared};
+use crate::service::shared::{Addresses, NodeContext};
 use crate::service::starting::{StartingNode, StartupFiles};
 use crate::service::{cluster::ClusterService, ledger::LedgerService, peer::PeerService, serve};
 use crate::tasks::audit_log;
@@ -39,7 +39,7 @@ use tokio::sync::{oneshot, watch};
 use tonic::service::Routes;
 
 /// The timeout for the leadership transfer of a leader that stops.
-const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
+const LEADERSHIP_TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for finishing open calls when a node stops.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval at which a starting node checks if it has caught up.
@@ -53,7 +53,7 @@ pub struct Settings {
     /// The data directory.
     pub data_dir: PathBuf,
     /// The expected state of the data directory.
-    pub expected: Expected,
+    pub expected: ExpectedDirState,
     /// Members that have moved, with their new addresses. The membership still has the old ones.
     pub moved: Vec<(NodeId, Member)>,
     /// `host:port` for other nodes. Port 0 takes a free port.
@@ -91,7 +91,7 @@ pub const TICK_INTERVAL: Duration = Duration::from_secs(10);
 /// Its async methods return boxed futures. Otherwise, the program would compile the whole server a
 /// second time, because an `async fn` is compiled in the crate that awaits it.
 pub struct Node {
-    shared: Arc<Shared>,
+    shared: Arc<NodeContext>,
     stop: watch::Sender<bool>,
     servers: Vec<Task<()>>,
 }
@@ -127,7 +127,8 @@ impl Node {
         let (started, has_started) = oneshot::channel::<()>();
         let keyring = starting.pool.certificate().map(|certificate| certificate.keyring());
         let connections = ports.accept(&settings, keyring, &audit_log);
-        let serving = host::spawn(connections.serve_start(starting.clone(), audit_log.clone(), has_started));
+        let serving =
+            host::spawn(connections.serve_while_starting(starting.clone(), audit_log.clone(), has_started));
 
         let console = settings.console.clone();
         let node = async {
@@ -137,7 +138,7 @@ impl Node {
                 .state
                 .set_part_fetcher(move |membership, part| pool.fetch_part_blocking(membership, part));
             audit_log.record(&format!("node/{}", settings.node), "start", env!("CARGO_PKG_VERSION"));
-            wiring::assemble(settings, storage, &starting, Some(audit_log)).await
+            wiring::assemble_node(settings, storage, &starting, Some(audit_log)).await
         };
         let node = node.await;
         drop(started);
@@ -180,7 +181,7 @@ impl Node {
                 open_data_dir(&settings, addresses, StartProgress::default(), connect).await?;
             serve_start(starting.peer_routes());
             let storage = Storage::open(data_dir, &settings, &starting).await?;
-            wiring::assemble(settings, storage, &starting, None).await
+            wiring::assemble_node(settings, storage, &starting, None).await
         })
     }
 
@@ -206,7 +207,7 @@ impl Node {
 
     /// This node's entry in a membership, with these addresses.
     pub fn member(&self, peer: String, api: String) -> Member {
-        Member { peer, api, instance: self.shared.pool.instance(), eligibility: None }
+        Member { peer, api, instance: self.shared.pool.data_dir_id(), eligibility: None }
     }
 
     /// This node's part in consensus.
@@ -287,7 +288,7 @@ impl Node {
     }
 
     async fn shut_down(mut self) {
-        if let Err(why) = self.shared.consensus.transfer_leadership(None, TRANSFER_TIMEOUT).await {
+        if let Err(why) = self.shared.consensus.transfer_leadership(None, LEADERSHIP_TRANSFER_TIMEOUT).await {
             tracing::info!(why, "leadership was not handed over");
         }
         if let Some(audit_log) = &self.shared.audit_log {
@@ -368,7 +369,7 @@ async fn open_data_dir(
     let node = settings.node;
     let expected = settings.expected;
     let open = move || {
-        let data_dir = DataDir::open_for(&dir, node, expected)?;
+        let data_dir = DataDir::open_for_node(&dir, node, expected)?;
         // No peer may see a log that a crash has left half replaced.
         salvage::finish_rewrite(&dir.join("log"))?;
         Ok::<_, Fault>(data_dir)

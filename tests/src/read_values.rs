@@ -3,7 +3,7 @@
 use client::v1::{Person, Relation};
 use ledger::State;
 use node::wire;
-use testbed::checker::{ReadTime, Violations};
+use testbed::checker::{TimedRead, Violations};
 
 /// The record that a read returned.
 #[derive(Clone, Debug, PartialEq)]
@@ -19,7 +19,7 @@ pub enum ReadValue {
 pub struct ObservedRead {
     /// The node that answered.
     pub node: u64,
-    pub time: ReadTime,
+    pub time: TimedRead,
     pub value: ReadValue,
 }
 
@@ -91,7 +91,7 @@ mod tests {
         let state = State::new();
         let read = |value: ReadValue| ObservedRead {
             node: 1,
-            time: ReadTime { invoked: Duration::ZERO, returned: Duration::ZERO, index: 7 },
+            time: TimedRead { invoked: Duration::ZERO, returned: Duration::ZERO, index: 7 },
             value,
         };
         let id = "6f9619ff-8b86-4011-b42d-00c04fc964ff";

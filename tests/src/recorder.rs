@@ -3,7 +3,7 @@
 use client::{Call, Caller, Client, Error, Outcome, Reason, TransactionType};
 use parking_lot::Mutex;
 use std::sync::Arc;
-use testbed::history::{Expect, History, OpId};
+use testbed::history::{ExpectedAnswer, History, OpId};
 use testbed::setup;
 use workload::{Family, Plan, Request, hold_externally, transaction};
 
@@ -83,7 +83,7 @@ impl Recorder {
     }
 
     /// Records and submits a request.
-    pub async fn submit(&self, request: Request, expect: Expect) -> (OpId, Result<Outcome, Error>) {
+    pub async fn submit(&self, request: Request, expect: ExpectedAnswer) -> (OpId, Result<Outcome, Error>) {
         let op = self.history.begin(transaction(request), expect);
         (op, self.resend(op).await)
     }
@@ -100,7 +100,7 @@ impl Recorder {
         call: impl FnOnce(&Client) -> Call<V>,
     ) -> client::Success {
         let call = call(&self.client.acting_as(caller.clone()));
-        let op = self.history.begin(call.transaction(), Expect::Done);
+        let op = self.history.begin(call.transaction(), ExpectedAnswer::Done);
         match self.history.resolve(&self.client, &[op]).await.as_deref() {
             Ok([Outcome::Done(success)]) => success.clone(),
             other => panic!("the setup failed: {other:?}"),

@@ -10,7 +10,7 @@ use crate::traffic::{Load, LoadConfig};
 use client::{Client, Entry};
 use rand::rngs::StdRng;
 use std::time::{Duration, Instant, SystemTime};
-use testbed::checker::{self, NamedEntries, ReadTime, Violations};
+use testbed::checker::{self, NamedEntries, TimedRead, Violations};
 use testbed::cluster::CONVERGE_TIMEOUT;
 use testbed::entries::{EntryStream, STREAM_TIMEOUT};
 use testbed::history::History;
@@ -109,7 +109,7 @@ impl Scenario {
         let mut report =
             CheckReport { resolved_later: self.resolve_unknown().await, ..CheckReport::default() };
         let nodes = self.cluster.converged().await;
-        report.add("digests equal", checker::digests_equal(&nodes));
+        report.add("digests equal", checker::check_digests_equal(&nodes));
         let digest = nodes[0].digest.clone();
         report.index = nodes[0].digest_index;
         let index = report.index;
@@ -117,7 +117,10 @@ impl Scenario {
         // Keeps one stream in memory, and compares the others with it one by one.
         let (full_journal_node, stream) = self.complete_stream(index).await;
         let reference = NamedStream { name: format!("node {full_journal_node}"), stream };
-        report.add("stream in order", checker::stream_in_order(&reference.name, &reference.stream.entries));
+        report.add(
+            "stream in order",
+            checker::check_stream_in_order(&reference.name, &reference.stream.entries),
+        );
         for node_index in
             self.cluster.running().into_iter().filter(|node_index| *node_index != full_journal_node)
         {
@@ -128,15 +131,15 @@ impl Scenario {
         report.compare(&reference, &NamedStream { name: "the watcher".into(), stream });
         let ops = self.history.ops();
         let entries = &reference.stream.entries;
-        report.add("acknowledged once", checker::acknowledged_once(&ops, entries));
-        report.add("only client requests", checker::only_client_requests(&ops, entries));
-        report.add("all known", checker::all_outcomes_known(&ops));
-        let read_times: Vec<ReadTime> = reads.iter().map(|read| read.time).collect();
-        report.add("real time", checker::real_time(&ops, &read_times));
-        report.add("as expected", checker::outcomes_as_expected(&ops));
+        report.add("acknowledged once", checker::check_acknowledged_once(&ops, entries));
+        report.add("only client requests", checker::check_only_client_requests(&ops, entries));
+        report.add("all known", checker::check_all_outcomes_known(&ops));
+        let read_times: Vec<TimedRead> = reads.iter().map(|read| read.time).collect();
+        report.add("real time", checker::check_real_time_order(&ops, &read_times));
+        report.add("as expected", checker::check_outcomes_as_expected(&ops));
         report.add(
             "not vacuous",
-            checker::not_vacuous(entries, self.setup_index, transactions, REQUIRED_EVENTS),
+            checker::check_workload_progress(entries, self.setup_index, transactions, REQUIRED_EVENTS),
         );
         self.check_logs(&mut report);
         report.transactions = entries.iter().map(|entry| entry.decisions.len() as u64).sum();
@@ -178,7 +181,7 @@ impl Scenario {
             let log = String::from_utf8_lossy(&log);
             report.add(
                 "nobody named",
-                checker::no_person_in_log(&format!("node {node_index}"), &log, &persons),
+                checker::check_no_person_in_log(&format!("node {node_index}"), &log, &persons),
             );
         }
     }
@@ -240,8 +243,8 @@ impl CheckReport {
     fn compare(&mut self, complete: &NamedStream, other: &NamedStream) {
         let expected = NamedEntries { name: &complete.name, entries: &complete.stream.entries };
         let actual = NamedEntries { name: &other.name, entries: &other.stream.entries };
-        self.add("stream in order", checker::stream_in_order(&other.name, &other.stream.entries));
-        self.add("streams equal", checker::streams_equal(expected, actual, other.stream.from));
+        self.add("stream in order", checker::check_stream_in_order(&other.name, &other.stream.entries));
+        self.add("streams equal", checker::check_streams_equal(expected, actual, other.stream.from));
     }
 
     /// Adds the violations of one check: the first few, and the number of the others.
@@ -335,9 +338,14 @@ impl Watcher {
         Some(time.duration_since(now).map_or_else(|lag| -ms(lag.duration()), ms))
     }
 
-    /// The violations of [`checker::not_vacuous`] so far, after an index.
+    /// The violations of [`checker::check_workload_progress`] so far, after an index.
     fn missing_activity(&self, after_index: u64, transactions: usize) -> Violations {
-        checker::not_vacuous(&self.received.borrow().entries, after_index, transactions, REQUIRED_EVENTS)
+        checker::check_workload_progress(
+            &self.received.borrow().entries,
+            after_index,
+            transactions,
+            REQUIRED_EVENTS,
+        )
     }
 
     /// Waits for all entries up to an index.

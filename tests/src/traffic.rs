@@ -9,12 +9,12 @@ use rand::seq::IndexedRandom;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime};
-use testbed::history::{Expect, History, OpId};
+use testbed::history::{ExpectedAnswer, History, OpId};
 use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;
 use workload::{
-    Family, Kind, Mix, Request, Traffic, TrafficProfile, accept, credit, propose, reduce_quota, release,
-    set_quota, unique_reference, yuan,
+    Family, Kind, Request, RequestMix, Traffic, TrafficProfile, accept, credit, propose, reduce_quota,
+    release, set_quota, unique_reference, yuan,
 };
 
 /// The shortest timeout of callers that wait for an answer.
@@ -75,7 +75,7 @@ impl Load {
             })
             .map(|client| Recorder::new(&client, history))
             .collect();
-        let mix = Mix(MIX.to_vec());
+        let mix = RequestMix(MIX.to_vec());
         let profile =
             TrafficProfile { mix, max_amount: MAX_FEN, all_or_nothing_ratio: 0.1, unusual_ratio: 0.4 };
         for number in 0..config.callers {
@@ -132,7 +132,7 @@ impl Worker {
                 _ => {
                     let (request, reason) = self.traffic.invalid_request(SystemTime::now());
                     // The history keeps the reply, and a checker judges it.
-                    let (_op, _reply) = self.recorder.submit(request, Expect::Refused(reason)).await;
+                    let (_op, _reply) = self.recorder.submit(request, ExpectedAnswer::Refused(reason)).await;
                 }
             }
         }
@@ -143,9 +143,9 @@ impl Worker {
         let (caller, call) = self.traffic.next_request(SystemTime::now());
         let is_payment = matches!(call, Call::ReviseBill(_) | Call::Settle(_));
         let expect = match &call {
-            Call::ReviseBill(revision) if revision.exact => Expect::Either(&[Reason::NotCovered]),
-            Call::Settle(settle) if settle.all_or_nothing => Expect::Either(&[Reason::NotCovered]),
-            _ => Expect::Done,
+            Call::ReviseBill(revision) if revision.exact => ExpectedAnswer::Either(&[Reason::NotCovered]),
+            Call::Settle(settle) if settle.all_or_nothing => ExpectedAnswer::Either(&[Reason::NotCovered]),
+            _ => ExpectedAnswer::Done,
         };
 
         let (op, reply) = self.recorder.submit((caller, call), expect).await;
@@ -165,7 +165,7 @@ impl Worker {
         let fen = self.traffic.rng.random_range(1..=MAX_FEN);
         let request = credit(&family.donor, family.donor_area, fen, SystemTime::now());
         // The history keeps the reply, and a checker judges it.
-        let (_op, _reply) = self.recorder.submit(request, Expect::Done).await;
+        let (_op, _reply) = self.recorder.submit(request, ExpectedAnswer::Done).await;
     }
 
     /// Changes the relation of one of this worker's families, so that nothing else uses it meanwhile. If an
@@ -181,17 +181,17 @@ impl Worker {
             0..6 if self.fixture.is_external(&family) => {
                 let funded =
                     family.fund_quota(fen, unique_reference(&mut self.traffic.rng, SystemTime::now()));
-                self.submit_until_known(funded, Expect::Done).await.map(|_| relation)
+                self.submit_until_known(funded, ExpectedAnswer::Done).await.map(|_| relation)
             }
             0..6 => {
                 let raised = set_quota(donor, &relation, fen, None);
-                self.submit_until_known(raised, Expect::Either(&[Reason::BalanceExceeded]))
+                self.submit_until_known(raised, ExpectedAnswer::Either(&[Reason::BalanceExceeded]))
                     .await
                     .map(|_| relation)
             }
             6..8 => {
                 let reduced = reduce_quota(donor, &relation, fen);
-                self.submit_until_known(reduced, Expect::Either(&[Reason::QuotaExceeded]))
+                self.submit_until_known(reduced, ExpectedAnswer::Either(&[Reason::QuotaExceeded]))
                     .await
                     .map(|_| relation)
             }
@@ -205,16 +205,16 @@ impl Worker {
 
     /// Ends a relation, and begins a new one.
     async fn renew(&self, end: Request, donor: &str, beneficiary: &str) -> Option<String> {
-        self.submit_until_known(end, Expect::Done).await?.done().ok()?;
+        self.submit_until_known(end, ExpectedAnswer::Done).await?.done().ok()?;
         let proposed =
-            self.submit_until_known(propose(beneficiary, donor, beneficiary), Expect::Done).await?;
+            self.submit_until_known(propose(beneficiary, donor, beneficiary), ExpectedAnswer::Done).await?;
         let relation = proposed.done().ok()?.relation()?.to_owned();
-        self.submit_until_known(accept(donor, &relation), Expect::Done).await?.done().ok()?;
+        self.submit_until_known(accept(donor, &relation), ExpectedAnswer::Done).await?.done().ok()?;
         Some(relation)
     }
 
     /// Sends a request again until its outcome is known, or the load stops.
-    async fn submit_until_known(&self, request: Request, expect: Expect) -> Option<Outcome> {
+    async fn submit_until_known(&self, request: Request, expect: ExpectedAnswer) -> Option<Outcome> {
         let (op, mut reply) = self.recorder.submit(request, expect).await;
         loop {
             match reply {
@@ -249,6 +249,6 @@ impl Worker {
             Some(Call::Settle(share)) => share.amount = amount,
             call => unreachable!("{call:?} is no payment"),
         }
-        self.recorder.resend(history.begin(other, Expect::Reused)).await.ok();
+        self.recorder.resend(history.begin(other, ExpectedAnswer::Reused)).await.ok();
     }
 }

@@ -14,7 +14,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 use testbed::cluster::CONVERGE_TIMEOUT;
-use testbed::history::Expect;
+use testbed::history::ExpectedAnswer;
 use tests::cluster::Options;
 use tests::harness::{rng, run};
 use tests::scenario::Scenario;
@@ -110,7 +110,7 @@ fn malformed_transactions_are_rejected_by_field() {
             // those, because it does not know the person.
             let good = [settle(SOMEBODY, HOSPITAL, "1.00"), settle(SOMEBODY, HOSPITAL, "2.00")];
             for transaction in &good {
-                scenario.history.begin(transaction.clone(), Expect::Refused(Reason::PersonUnknown));
+                scenario.history.begin(transaction.clone(), ExpectedAnswer::Refused(Reason::PersonUnknown));
             }
             let [first, last] = good;
             let batch = vec![first, transaction, last];

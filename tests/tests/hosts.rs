@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 use testbed::cluster::{CONVERGE_TIMEOUT, Cluster, READY_TIMEOUT, Settings};
 use testbed::entries::EntryStream;
-use testbed::history::{Expect, History, OpId};
+use testbed::history::{ExpectedAnswer, History, OpId};
 use testbed::setup::{create_families, register};
 use testbed::{checker, process};
 use tests::harness::{assert_clean, lock_exclusive, number_from_env, seed, wait_for};
@@ -17,7 +17,7 @@ use tests::program;
 use tests::recorder::{AREAS, Recorder};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
-use workload::{Kind, Mix, Plan, Traffic, TrafficProfile};
+use workload::{Kind, Plan, RequestMix, Traffic, TrafficProfile};
 
 /// The timeout of a call, and of each of its attempts.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -58,7 +58,7 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     let families = create_families(&client, Some(&history), &plan).await.expect("families");
     let setup_ops = history.sent();
     let setup_index = history.last_index();
-    let mix = Mix(vec![(Kind::Settle, 1)]);
+    let mix = RequestMix(vec![(Kind::Settle, 1)]);
     let traffic = Traffic::new(
         families,
         TrafficProfile { mix, max_amount: 30_000, all_or_nothing_ratio: 0.0, unusual_ratio: 0.0 },
@@ -114,7 +114,7 @@ async fn nothing_is_lost_on_hosts_with_delays() {
         nodes.iter().all(|node| node.digest_index == index).then_some(nodes)
     })
     .await;
-    assert_clean(&checker::digests_equal(&nodes));
+    assert_clean(&checker::check_digests_equal(&nodes));
     let index = nodes[0].digest_index;
     eprintln!("{} nodes have the digest {} at index {index}", nodes.len(), nodes[0].digest);
 
@@ -125,11 +125,11 @@ async fn nothing_is_lost_on_hosts_with_delays() {
     drop(cluster);
     let ops = history.ops();
     let entries = stream.entries;
-    assert_clean(&checker::stream_in_order("the first host", &entries));
-    assert_clean(&checker::acknowledged_once(&ops, &entries));
-    assert_clean(&checker::only_client_requests(&ops, &entries));
-    assert_clean(&checker::outcomes_as_expected(&ops));
-    assert_clean(&checker::not_vacuous(&entries, setup_index, payments as usize, &["Settled"]));
+    assert_clean(&checker::check_stream_in_order("the first host", &entries));
+    assert_clean(&checker::check_acknowledged_once(&ops, &entries));
+    assert_clean(&checker::check_only_client_requests(&ops, &entries));
+    assert_clean(&checker::check_outcomes_as_expected(&ops));
+    assert_clean(&checker::check_workload_progress(&entries, setup_index, payments as usize, &["Settled"]));
     let mut waited: Vec<Duration> =
         ops[setup_ops..].iter().map(|op| op.attempts[0].returned - op.attempts[0].invoked).collect();
     waited.sort_unstable();
@@ -174,7 +174,7 @@ async fn pay(callers: Vec<Recorder>, mut traffic: Traffic, rate: u32, payments: 
         sleep_until(started + Duration::from_secs(number) / rate).await;
         let request = traffic.next_request(SystemTime::now());
         calls.spawn(async move {
-            let (op, _) = caller.submit(request, Expect::Done).await;
+            let (op, _) = caller.submit(request, ExpectedAnswer::Done).await;
             (!caller.history.is_answered(op)).then_some(op)
         });
         while let Some(ended) = calls.try_join_next() {

@@ -7,7 +7,7 @@ use client::{Caller, Client, Consistency, Error, Outcome, Prepared, Reason, Succ
 use futures::future::join_all;
 use std::net::SocketAddr;
 use testbed::cluster::CONVERGE_TIMEOUT;
-use testbed::history::Expect;
+use testbed::history::ExpectedAnswer;
 use tests::cluster::Options;
 use tests::harness::{run, wait_for};
 use tests::recorder::{AREAS, Recorder};
@@ -220,7 +220,7 @@ fn one_request_through_all_nodes_at_once_is_done_once() {
         for round in 0..20 {
             let caller = clients[0].acting_as(Caller::institution(&institution));
             let call = caller.settle(&beneficiary, &institution, yuan(100 + round));
-            let op = scenario.history.begin(call.transaction(), Expect::Done);
+            let op = scenario.history.begin(call.transaction(), ExpectedAnswer::Done);
             let attempts = clients.iter().chain(&clients).map(async |client| {
                 wait_for(CONVERGE_TIMEOUT, "an answer to every attempt", async || {
                     let send = async |prepared: Prepared| client.submit(&prepared).await;

@@ -66,7 +66,7 @@ fn a_state_survives_the_restart_of_all_nodes() {
         scenario.wait_for_calls(2 * CALLS_BETWEEN_STEPS).await;
         scenario.stop(load, 300).await;
         let before = scenario.cluster.converged().await;
-        assert_clean(&checker::digests_equal(&before));
+        assert_clean(&checker::check_digests_equal(&before));
         for (node_index, signal) in [Signal::HUP, Signal::TERM, Signal::INT].into_iter().enumerate() {
             scenario.cluster.signal(node_index, signal);
             let exit = scenario.cluster.wait_for_exit(node_index).await;
@@ -108,7 +108,7 @@ fn a_node_without_its_state_rebuilds_it() {
         std::fs::remove_dir_all(&state).expect("removed");
         scenario.cluster.start_node(node_index).await;
         let nodes = scenario.cluster.converged().await;
-        assert_clean(&checker::digests_equal(&nodes));
+        assert_clean(&checker::check_digests_equal(&nodes));
         let notice = &nodes[node_index].trouble;
         assert!(notice.contains("rebuilt"), "the rebuild is missing in its status: {notice:?}");
         let stderr = scenario.cluster.server(node_index).stderr();

@@ -62,7 +62,7 @@ async fn install_under_load(scenario: &mut Scenario, part: u64, node_indexes: Ra
     let load = load(scenario, part);
     install(scenario, node_indexes, program).await;
     load.stop().await;
-    assert_clean(&checker::digests_equal(&scenario.cluster.converged().await));
+    assert_clean(&checker::check_digests_equal(&scenario.cluster.converged().await));
 }
 
 /// Runs `gongji upgrade` with a node that runs. Returns the exit code and the output.
@@ -156,11 +156,11 @@ fn a_cluster_is_upgraded_under_load_forth_and_back() {
         scenario.cluster.start_node(last).await;
         scenario.stop(more, 500).await;
         let nodes = scenario.cluster.converged().await;
-        assert_clean(&checker::digests_equal(&nodes));
+        assert_clean(&checker::check_digests_equal(&nodes));
         let entries = scenario.watcher.entries(nodes[0].digest_index).await.entries;
         let ops = scenario.history.ops();
-        assert_clean(&checker::acknowledged_once(&ops, &entries));
-        assert_clean(&checker::all_outcomes_known(&ops));
+        assert_clean(&checker::check_acknowledged_once(&ops, &entries));
+        assert_clean(&checker::check_all_outcomes_known(&ops));
     });
 }
 
@@ -238,7 +238,7 @@ fn new_fields_are_kept_from_the_upgrade_on() {
             }
             scenario.cluster.start_node(node_index).await;
         }
-        assert_clean(&checker::digests_equal(&scenario.cluster.converged().await));
+        assert_clean(&checker::check_digests_equal(&scenario.cluster.converged().await));
         assert_shown(&scenario, "after a restart", &facts);
         let journal = scenario.cluster.path().join("journal.jsonl");
         let exported =
@@ -292,7 +292,7 @@ fn a_backup_from_before_the_upgrade_is_restored_with_the_log_behind_it() {
         finalize(&scenario).await;
         scenario.wait_for_calls(CALLS_BETWEEN_RESTARTS).await;
         scenario.stop(more, 500).await;
-        assert_clean(&checker::digests_equal(&scenario.cluster.converged().await));
+        assert_clean(&checker::check_digests_equal(&scenario.cluster.converged().await));
         run_without_timeout(&next, &["backup", "log", "--addr", &address, "--out", folder]);
         let target = scenario.cluster.path().join("restored");
         let node = "11000002=127.0.0.1:7700,127.0.0.1:7701";

@@ -9,7 +9,7 @@ use std::process::Stdio;
 /// The least balance of a test account above its floor, in fen.
 pub const MIN_BALANCE: i64 = 100;
 /// The amount of most test calls, in fen. A book that converts 0.29 yuan through floating point loses a fen.
-pub const AMOUNT: i64 = 29;
+pub const TEST_AMOUNT_FEN: i64 = 29;
 
 /// The account on which the calls are tried.
 #[derive(Clone, Debug)]

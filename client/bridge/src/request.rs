@@ -54,7 +54,7 @@ fn final_refusal(outcome: Result<Outcome, Error>) -> Result<Option<Refused>, Str
     match outcome {
         Ok(Outcome::Done(_) | Outcome::Reversed { .. }) => Ok(None),
         Ok(Outcome::Refused(refused)) if refused.is_final() => Ok(Some(refused)),
-        Ok(Outcome::Refused(refused)) => Err(refusal("a request", refused.reason)),
+        Ok(Outcome::Refused(refused)) => Err(refusal_log_text("a request", refused.reason)),
         Ok(Outcome::Unknown(_)) => Err("the outcome of a request is unknown".into()),
         Err(error) => Err(crate::ledger::ledger_error(error).for_log().summary()),
     }
@@ -77,11 +77,11 @@ async fn set_coverage(ledger: &Ledger, person: &str, covered: bool) -> Result<Re
         None | Some(Reason::StatusUnchanged | Reason::NotPermitted | Reason::AccountInside) => {
             Ok(RequestResult::Answered)
         }
-        Some(reason) => Err(refusal("a change of coverage", reason)),
+        Some(reason) => Err(refusal_log_text("a change of coverage", reason)),
     }
 }
 
-fn refusal(what: &str, reason: Reason) -> String {
+fn refusal_log_text(what: &str, reason: Reason) -> String {
     let text = client::explain(reason);
     format!("the ledger has refused {what} ({}): {}", text.name, text.en)
 }
@@ -107,7 +107,7 @@ pub async fn execute(
                 Some(Refused { reason: Reason::BalanceExceeded, index, .. }) => {
                     Ok(RequestResult::Empty(index.cast_signed()))
                 }
-                Some(Refused { reason, .. }) => Err(refusal("a debit", reason)),
+                Some(Refused { reason, .. }) => Err(refusal_log_text("a debit", reason)),
             };
         }
         LedgerRequest::Coverage { person, covered } => return set_coverage(ledger, person, *covered).await,
@@ -123,7 +123,7 @@ pub async fn execute(
                 // Declining is safe even after `ReferenceUsed`: if an earlier attempt has funded the
                 // application, the decline is refused.
                 Some(Refused { reason, .. }) => {
-                    tracing::debug!(application, "{}", refusal("a funding", reason));
+                    tracing::debug!(application, "{}", refusal_log_text("a funding", reason));
                     (application, DeclineReason::Other)
                 }
             }
@@ -133,6 +133,6 @@ pub async fn execute(
     let decline = DeclineApplication { application: application.clone(), reason: reason.into() };
     match submit(submitter, ledger.client.call(decline)).await? {
         None | Some(Refused { reason: Reason::ApplicationNotOpen, .. }) => Ok(RequestResult::Answered),
-        Some(Refused { reason, .. }) => Err(refusal("a decline", reason)),
+        Some(Refused { reason, .. }) => Err(refusal_log_text("a decline", reason)),
     }
 }

@@ -6,7 +6,7 @@ use bridge::call::Action;
 use bridge::error::{BridgeError, Exit, Result};
 use bridge::http::account::{Application, Entry, LedgerAccount, Target};
 use bridge::http::book::{Answer, Call, Decision, Figures};
-use bridge::http::booking::{Applications, Job, Report, book};
+use bridge::http::booking::{ApplicationPolicy, Job, Report, book};
 use bridge::http::owner::Owner;
 use bridge::http::parties::{Obstacle, Parties, Reported};
 use bridge::http::version::{Position, Version};
@@ -109,7 +109,7 @@ impl World {
             may_adjust: true,
             areas: Vec::new(),
             unchecked_in: Vec::new(),
-            applications: Applications::Fund,
+            applications: ApplicationPolicy::Fund,
             now_ms: 0,
         }
     }

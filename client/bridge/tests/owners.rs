@@ -3,7 +3,7 @@
 use crate::memory_book::MemoryBook;
 use bridge::error::Result;
 use bridge::http::book::{Answer, Call};
-use bridge::http::booking::{Applications, book};
+use bridge::http::booking::{ApplicationPolicy, book};
 use bridge::http::mirror;
 use bridge::http::parties::{Obstacle, Parties};
 use bridge::http::schedule::{Schedule, check};
@@ -104,7 +104,7 @@ impl World {
         for (person, record) in tables.records_after("", usize::MAX).expect("records") {
             check(&mut tables, &person, record).expect("a check");
         }
-        let mut schedule = Schedule::new(64, Applications::Fund);
+        let mut schedule = Schedule::new(64, ApplicationPolicy::Fund);
         let mut obstacles = BTreeMap::new();
         for job in schedule.next_jobs(&tables, self.now_ms).expect("jobs") {
             let report = book(&self.book, &job).await;

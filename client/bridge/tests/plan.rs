@@ -171,7 +171,7 @@ fn quotas_are_uncovered_from_a_refusal_until_all_calls_are_done() {
     let mut account = refused(&[(Freeze, 400), (Spend, 100)]);
     account.update_coverage();
     assert_eq!(account.coverage.due(), Some(false));
-    account.coverage = account.coverage.with_ledger(false);
+    account.coverage = account.coverage.after_ledger_report(false);
     account.calls.remove(0);
     account.calls[0].obstacle = Some(Obstacle::Trouble(Trouble::Locked));
     account.update_coverage();

@@ -12,9 +12,9 @@ const CARDS_PER_CLERK: usize = 50;
 
 /// The ids of persons with their masks, by the logins of clerks.
 #[derive(Default)]
-pub struct Cards(Mutex<HashMap<String, VecDeque<(String, String)>>>);
+pub struct RecentMaskedNumbers(Mutex<HashMap<String, VecDeque<(String, String)>>>);
 
-impl Cards {
+impl RecentMaskedNumbers {
     pub fn remember(&self, login: &str, person: &str, mask: &str) {
         let mut clerks = self.0.lock();
         let cards = clerks.entry(login.to_owned()).or_default();

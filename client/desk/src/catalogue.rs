@@ -20,11 +20,11 @@ const FOR_PROVINCES_AND_AREAS: &str = "abandon_transfer accept_transfer apply_tr
 const FOR_ALL_OFFICES: &str = "enrol_person reverse";
 /// No office is offered these, and nodes refuse them from rule level 8 on. Items of earlier versions may have
 /// them.
-const WITHDRAWN: [&str; 2] = ["fund_application", "fund_quota"];
+const WITHDRAWN_TYPES: [&str; 2] = ["fund_application", "fund_quota"];
 
 /// The English names of the fields whose names in the API do not explain them. The page adds the unit of a
 /// duration.
-const ENGLISH: [(&str, &str); 33] = [
+const ENGLISH_FIELD_NAMES: [(&str, &str); 33] = [
     ("request_window_ms", "time for which a request is remembered"),
     ("request_ahead_ms", "time by which a request may be early"),
     ("proposal_days", "days until a proposal lapses"),
@@ -62,11 +62,11 @@ const ENGLISH: [(&str, &str); 33] = [
 
 /// The name of a field in the present language.
 pub fn field_name(name: &str) -> String {
-    let english = ENGLISH.iter().find(|(known, _)| *known == name).map(|(_, english)| *english);
+    let english = ENGLISH_FIELD_NAMES.iter().find(|(known, _)| *known == name).map(|(_, english)| *english);
     chinese(name).or(english).map_or_else(|| name.replace('_', " "), str::to_owned)
 }
 
-fn is_for(office: Office, transaction_type: &str) -> bool {
+fn is_offered_to(office: Office, transaction_type: &str) -> bool {
     let lists: &[&str] = match office {
         Office::National => &[FOR_NATIONAL_AGENCY, FOR_NATIONAL_AND_PROVINCES, FOR_ALL_OFFICES],
         Office::Province(_) => {
@@ -79,8 +79,10 @@ fn is_for(office: Office, transaction_type: &str) -> bool {
 
 /// True if the generic form has this transaction type for any office.
 pub fn has(transaction_type: &str) -> bool {
-    WITHDRAWN.contains(&transaction_type)
-        || [Office::National, Office::Province(0)].into_iter().any(|office| is_for(office, transaction_type))
+    WITHDRAWN_TYPES.contains(&transaction_type)
+        || [Office::National, Office::Province(0)]
+            .into_iter()
+            .any(|office| is_offered_to(office, transaction_type))
 }
 
 /// All transaction types of the generic form, with their fields in both languages.
@@ -89,7 +91,7 @@ pub fn to_json(office: Office) -> Value {
         json!({
             "name": transaction_type.name,
             "label": label(&transaction_type.name, chinese(&transaction_type.name)),
-            "is_offered": is_for(office, &transaction_type.name),
+            "is_offered": is_offered_to(office, &transaction_type.name),
             "fields": transaction_type.fields.iter().map(describe_field).collect::<Value>(),
         })
     };
@@ -165,12 +167,12 @@ mod tests {
                 JsonCodec::of("Transaction").read(&json!({name: {}}).to_string()).expect("a transaction");
             assert_eq!(
                 message.call.as_ref().and_then(Rule::of).is_some(),
-                row.contains("`staff/") || name == "set_quota" || WITHDRAWN.contains(&&**name),
+                row.contains("`staff/") || name == "set_quota" || WITHDRAWN_TYPES.contains(&&**name),
                 "{name}"
             );
             for office in [Office::National, Office::Province(32), Office::Area(320_500)] {
                 let may_send = row.contains(&format!("`staff/{office}/"));
-                assert_eq!(is_for(office, name), has(name) && may_send, "{name} of {office}");
+                assert_eq!(is_offered_to(office, name), has(name) && may_send, "{name} of {office}");
             }
         }
     }

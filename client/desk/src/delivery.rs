@@ -69,7 +69,7 @@ impl Delivery {
             };
             if !unsendable.is_empty()
                 && unsendable == self.due_steps()
-                && self.search(&unsendable).await.is_ok()
+                && self.find_recorded_decisions(&unsendable).await.is_ok()
             {
                 self.item.is_given_up = unsendable.iter().any(|step| self.item.steps[*step].result.is_none());
                 if self.item.is_given_up {
@@ -136,7 +136,7 @@ impl Delivery {
     }
 
     /// Looks for some steps among the decisions that the ledger has recorded under the sender's name.
-    async fn search(&mut self, steps: &[usize]) -> Result<(), client::Error> {
+    async fn find_recorded_decisions(&mut self, steps: &[usize]) -> Result<(), client::Error> {
         let request_id = |step: &usize| Some((self.item.steps[*step].request_id.clone()?, *step));
         let wanted: HashMap<String, usize> = steps.iter().filter_map(request_id).collect();
         let earliest = self.item.made_at - CLOCK_MARGIN;

@@ -37,7 +37,7 @@ pub struct Typed {
 }
 
 /// A transaction that is well-formed, and that its maker may prepare.
-struct Checked {
+struct CheckedTransaction {
     /// It is in canonical form, with its caller, and without a request id.
     message: pb::Transaction,
     rule: Rule,
@@ -51,7 +51,8 @@ pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
         return Err(Error::bad_request("ITEM_SIZE", text).at("transactions"));
     }
     let in_step = |(step, json)| check_transaction(maker, json).map_err(|error| error.in_step(step));
-    let checked: Vec<Checked> = typed.transactions.iter().enumerate().map(in_step).collect::<Result<_>>()?;
+    let checked: Vec<CheckedTransaction> =
+        typed.transactions.iter().enumerate().map(in_step).collect::<Result<_>>()?;
     let subjects: BTreeSet<String> = checked.iter().map(|step| step.rule.subject.clone()).collect();
     if subjects.len() < checked.len() || !belong_together(&checked) {
         let text = || {
@@ -62,7 +63,7 @@ pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
         return Err(Error::bad_request("ITEM_MIXED", text).at("transactions"));
     }
 
-    let Checked { rule, caller, .. } = &checked[0];
+    let CheckedTransaction { rule, caller, .. } = &checked[0];
     Ok(Item {
         id: Uuid::now_v7(),
         state: State::Draft,
@@ -80,7 +81,7 @@ pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
         month: rule.month.clone(),
         subjects,
         basis: Vec::new(),
-        steps: checked.iter().map(Checked::to_step).collect(),
+        steps: checked.iter().map(CheckedTransaction::to_step).collect(),
         drafted_at_index: None,
         masks: BTreeMap::new(),
         references: typed.references.into_iter().map(check_reference).collect::<Result<_>>()?,
@@ -106,17 +107,17 @@ pub fn check_note(note: Option<String>) -> Result<Option<String>> {
         let text = || tr!("a note has at most {} characters", MAX_NOTE_CHARS);
         return Err(Error::bad_request("NOTE_TOO_LONG", text).at("note"));
     }
-    identity_number::refuse_in_text(note).map_err(|error| error.at("note"))?;
+    identity_number::refuse_number_in_text(note).map_err(|error| error.at("note"))?;
     Ok(Some(note.to_owned()))
 }
 
-fn check_transaction(maker: &Clerk, json: &Value) -> Result<Checked> {
+fn check_transaction(maker: &Clerk, json: &Value) -> Result<CheckedTransaction> {
     let fields: Vec<&Value> = json.as_object().into_iter().flat_map(|object| object.values()).collect();
     let [transaction_type] = fields[..] else {
         let text = || tr!("a transaction has one type, and neither a caller nor a request id");
         return Err(Error::bad_request("MALFORMED", text).at("transactions"));
     };
-    identity_number::refuse_in_fields(transaction_type, "")?;
+    identity_number::refuse_number_in_fields(transaction_type, "")?;
     let typed: pb::Transaction = JsonCodec::of("Transaction")
         .read(&json.to_string())
         .map_err(|error| Error::malformed(&error.field, &error.problem))?;
@@ -126,7 +127,7 @@ fn check_transaction(maker: &Clerk, json: &Value) -> Result<Checked> {
     let caller = rule.caller(maker.office).ok_or_else(wrong_office)?;
     let message = canonical(typed, caller)?;
     // An id may be typed in capitals, so the subject comes from the canonical form.
-    Ok(Checked { rule: rule_of(&message)?, message, caller })
+    Ok(CheckedTransaction { rule: rule_of(&message)?, message, caller })
 }
 
 fn rule_of(message: &pb::Transaction) -> Result<Rule> {
@@ -172,7 +173,7 @@ fn check_limits(call: &ledger::Call) -> Result<()> {
     fault.map_or(Ok(()), |(field, limits)| Err(Error::out_of_range(&field, limits)))
 }
 
-fn belong_together(steps: &[Checked]) -> bool {
+fn belong_together(steps: &[CheckedTransaction]) -> bool {
     let calls: Vec<&Call> = steps.iter().filter_map(|step| step.message.call.as_ref()).collect();
     match calls[..] {
         [_] => true,
@@ -184,7 +185,7 @@ fn belong_together(steps: &[Checked]) -> bool {
     }
 }
 
-impl Checked {
+impl CheckedTransaction {
     fn to_step(&self) -> Step {
         let transaction = JsonCodec::of("Transaction").write_compact(&self.message);
         Step { transaction, forecast: None, promise: None, request_id: None, result: None, lost_result: None }
@@ -201,17 +202,17 @@ pub async fn complete(client: &Client, maker: &Clerk, item: &mut Item) -> Result
         return Err(wrong_office());
     }
 
-    carry_forward(maker, item)?;
+    add_later_version_steps(maker, item)?;
     dry_run_all(&client.on_behalf_of(&item.sender()), item).await?;
     item.particulars = Some(particulars::read(&client.on_behalf_of(&item.maker_name()), item).await?);
     Ok(())
 }
 
 /// Adds a step for each scheduled version of a setting that would undo the item's change.
-fn carry_forward(maker: &Clerk, item: &mut Item) -> Result<()> {
+fn add_later_version_steps(maker: &Clerk, item: &mut Item) -> Result<()> {
     let (Some(setting), Some(replacement)) = (item.setting(), item.replacement()) else { return Ok(()) };
     let transaction_type = item.steps[0].call().0.to_owned();
-    for version in setting.carried_forward(&replacement) {
+    for version in setting.later_versions_to_update(&replacement) {
         item.steps.push(check_transaction(maker, &json!({&transaction_type: version}))?.to_step());
         item.basis.push(item.basis[0].clone());
     }

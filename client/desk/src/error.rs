@@ -4,7 +4,7 @@ use crate::catalogue::field_name;
 use crate::results::reason_text;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use program::i18n::relayed::FIELD;
+use program::i18n::relayed::FIELD_ERROR_TEXTS;
 use program::i18n::{in_chinese, in_english};
 use program::mask::replace_secrets;
 use program::tr;
@@ -30,8 +30,8 @@ pub struct Forbidden(pub String);
 impl Error {
     /// Creates an error. `text` is called once for each language.
     pub fn new(status: StatusCode, reason: &str, text: impl Fn() -> String) -> Error {
-        let english = masked(&in_english(&text));
-        let texts = json!({"zh": masked(&in_chinese(&text)), "en": english});
+        let english = mask_identity_numbers(&in_english(&text));
+        let texts = json!({"zh": mask_identity_numbers(&in_chinese(&text)), "en": english});
         Error { status, body: json!({"reason": reason, "message": english, "reason_text": texts}) }
     }
 
@@ -50,7 +50,7 @@ impl Error {
     pub fn malformed(path: &str, problem: &str) -> Error {
         let field = path.split_once('.').map_or(path, |(_, inside)| inside);
         let name = field.rsplit('.').next().unwrap_or_default();
-        Error::bad_request("MALFORMED", || describe(name, problem)).at(field)
+        Error::bad_request("MALFORMED", || describe_field_problem(name, problem)).at(field)
     }
 
     /// The error for a number outside its limits. It includes the limits, so that the page can show them in
@@ -76,7 +76,7 @@ impl Error {
 
     /// Names the field beside which the page shows the error.
     pub fn at(self, field: &str) -> Error {
-        self.with("field", masked(field).into())
+        self.with("field", mask_identity_numbers(field).into())
     }
 
     /// Names the transaction of an item, from 0.
@@ -96,7 +96,7 @@ impl Error {
 }
 
 /// Says what is wrong with a field. For amounts, days and case numbers, it shows the expected format.
-fn describe(name: &str, problem: &str) -> String {
+fn describe_field_problem(name: &str, problem: &str) -> String {
     if problem.starts_with("is not an amount") {
         tr!("write the amount in yuan with two decimals, such as 98.60")
     } else if problem.starts_with("is not a day") {
@@ -104,12 +104,12 @@ fn describe(name: &str, problem: &str) -> String {
     } else if problem.starts_with("is not a case number") {
         tr!("write the case number with 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号")
     } else {
-        tr!("{name} {problem}", field_name(name), FIELD.translate(problem))
+        tr!("{name} {problem}", field_name(name), FIELD_ERROR_TEXTS.translate(problem))
     }
 }
 
 /// Hides identity numbers, because parsers quote the input that they cannot read.
-fn masked(text: &str) -> String {
+fn mask_identity_numbers(text: &str) -> String {
     replace_secrets(text, |_| "***".into())
 }
 
@@ -129,7 +129,10 @@ impl From<client::Error> for Error {
                     .with("reason_text", reason_text(*reason))
             }
             _ => {
-                tracing::warn!(why = masked(&error.to_string()), "a call of the ledger has failed");
+                tracing::warn!(
+                    why = mask_identity_numbers(&error.to_string()),
+                    "a call of the ledger has failed"
+                );
                 let text = || tr!("the ledger does not answer, and nothing was done. Try again later");
                 Error::new(StatusCode::SERVICE_UNAVAILABLE, "LEDGER_UNREACHABLE", text)
             }

@@ -19,10 +19,13 @@ const DEADLINE: Duration = Duration::from_secs(2);
 /// The same items, with the answers that have come for their applications.
 pub async fn with_answers(client: &Client, store: &Arc<Store>, items: Vec<Item>) -> Result<Vec<Item>> {
     let client = client.within(DEADLINE);
-    join_all(items.into_iter().map(|item| with_answer(&client, store, item))).await.into_iter().collect()
+    join_all(items.into_iter().map(|item| with_funding_answer(&client, store, item)))
+        .await
+        .into_iter()
+        .collect()
 }
 
-async fn with_answer(client: &Client, store: &Arc<Store>, item: Item) -> Result<Item> {
+async fn with_funding_answer(client: &Client, store: &Arc<Store>, item: Item) -> Result<Item> {
     let Some(id) = (item.state == State::Applied).then(|| item.application_id()).flatten() else {
         return Ok(item);
     };

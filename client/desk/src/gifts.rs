@@ -14,7 +14,7 @@ use proto::v1::{Kinship, Side};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-const WINDOW: Duration = Duration::from_secs(30 * 86_400);
+const GIFT_LOOK_BACK: Duration = Duration::from_secs(30 * 86_400);
 
 #[derive(PartialEq)]
 enum Gift {
@@ -86,7 +86,7 @@ async fn recent_items(
     store: &Arc<Store>,
     person: &str,
 ) -> Result<Vec<Item>> {
-    let items = history::items_about(maker, store, person, Some(SystemTime::now() - WINDOW)).await?;
+    let items = history::items_about(maker, store, person, Some(SystemTime::now() - GIFT_LOOK_BACK)).await?;
     let mut items = funding::with_answers(client, store, items).await?;
     items.retain(|item| {
         matches!(item.state, State::Waiting | State::Unknown | State::Applied | State::Done | State::Lost)

@@ -28,21 +28,21 @@ pub struct TypedDocument {
 
 /// What the desk keeps of a document.
 #[derive(Serialize)]
-pub struct Identified {
+pub struct IdentifiedPerson {
     pub person: String,
     pub mask: String,
     is_odd: bool,
 }
 
 /// Returns the id that follows from a document.
-pub fn identify(key: Option<&PersonKey>, typed: &TypedDocument) -> Result<Identified> {
+pub fn identify(key: Option<&PersonKey>, typed: &TypedDocument) -> Result<IdentifiedPerson> {
     let Some(key) = key else {
         let text = || tr!("this desk has no pseudonymisation key, so it takes no identity numbers");
         return Err(Error::new(StatusCode::CONFLICT, "NO_PERSON_KEY", text).at("number"));
     };
     let odd = if typed.allow_odd { OddNumbers::Admit } else { OddNumbers::Refuse };
     let document = IdentityDocument::parse(&typed.kind, &typed.number, odd).map_err(illegible)?;
-    Ok(Identified {
+    Ok(IdentifiedPerson {
         person: key.id(&document).to_string(),
         mask: crate::cards::mask(&typed.number),
         is_odd: document.oddity().is_some(),
@@ -65,7 +65,7 @@ fn illegible(fault: DocumentFault) -> Error {
 }
 
 /// Refuses a text that has the number of an identity card in it.
-pub fn refuse_in_text(text: &str) -> Result<()> {
+pub fn refuse_number_in_text(text: &str) -> Result<()> {
     if !has_card_number(text) {
         return Ok(());
     }
@@ -73,13 +73,13 @@ pub fn refuse_in_text(text: &str) -> Result<()> {
 }
 
 /// Refuses an identity number in any field of a JSON value. `path` is the value's own path, for the error.
-pub fn refuse_in_fields(value: &Value, path: &str) -> Result<()> {
+pub fn refuse_number_in_fields(value: &Value, path: &str) -> Result<()> {
     match value {
         Value::Object(fields) => fields.iter().try_for_each(|(name, value)| {
-            refuse_in_fields(value, format!("{path}.{name}").trim_start_matches('.'))
+            refuse_number_in_fields(value, format!("{path}.{name}").trim_start_matches('.'))
         }),
-        Value::Array(values) => values.iter().try_for_each(|value| refuse_in_fields(value, path)),
-        Value::String(text) => refuse_in_text(text).map_err(|error| error.at(path)),
+        Value::Array(values) => values.iter().try_for_each(|value| refuse_number_in_fields(value, path)),
+        Value::String(text) => refuse_number_in_text(text).map_err(|error| error.at(path)),
         _ => Ok(()),
     }
 }

@@ -28,7 +28,7 @@ const DRAFT_LIFETIME: Duration = Duration::from_secs(3_600);
 const WAITING_LIFETIME: Duration = Duration::from_secs(7 * 86_400);
 
 /// The search term of the items that a restore of the ledger has undone.
-pub const LOST: &str = "lost in a restore";
+pub const LOST_SEARCH_TERM: &str = "lost in a restore";
 
 /// The id of an item: a UUIDv7, so that ids are in the order of time.
 pub type ItemId = Uuid;
@@ -317,7 +317,7 @@ impl Item {
         let paid_month = self.month.as_ref().filter(|_| pays).map(|month| format!("paid {month}"));
         let codes = named.chain(paid).filter_map(Value::as_str).map(str::to_owned);
         let texts = self.note.iter().chain(self.references.values()).cloned().chain(codes).chain(paid_month);
-        let texts = texts.chain(self.lost_at.map(|_| LOST.to_owned()));
+        let texts = texts.chain(self.lost_at.map(|_| LOST_SEARCH_TERM.to_owned()));
         texts.chain(self.persons()).chain([self.id.to_string()]).map(|text| search_key(&text)).collect()
     }
 
@@ -346,7 +346,7 @@ impl Item {
     }
 
     /// True if a person is entitled to an action, whatever the item's state is.
-    pub fn entitles(&self, clerk: &Clerk, action: Action) -> bool {
+    pub fn permits_action(&self, clerk: &Clerk, action: Action) -> bool {
         match action {
             Action::Send => self.is_made_by(clerk) && self.could_be_made_by(clerk),
             Action::Withdraw => self.is_made_by(clerk),
@@ -369,7 +369,7 @@ impl Item {
             State::Waiting => &[Action::Approve, Action::Reject, Action::Withdraw],
             _ => &[],
         };
-        possible.iter().copied().filter(|action| self.entitles(clerk, *action)).collect()
+        possible.iter().copied().filter(|action| self.permits_action(clerk, *action)).collect()
     }
 
     pub fn outdate(&mut self, cause: Outdated) {

@@ -57,7 +57,7 @@ impl Loss {
     }
 
     /// True for the id of a record that was kept, and made before a lost part.
-    pub fn precedes(&self, id: &str) -> bool {
+    pub fn is_kept_before_loss(&self, id: &str) -> bool {
         !self.has_id(id) && index_of(id).is_some_and(|index| self.parts.iter().any(|part| index < part.start))
     }
 

@@ -86,7 +86,7 @@ async fn versions(
     Path(transaction_type): Path<String>,
     Json(fields): Json<serde_json::Value>,
 ) -> Result<Response> {
-    identity_number::refuse_in_fields(&fields, "")?;
+    identity_number::refuse_number_in_fields(&fields, "")?;
     let setting = Setting::of(&transaction_type, &fields).ok_or_else(Error::not_found)?;
     let versions = setting.read(&desk.client.on_behalf_of(&clerk.ledger_name())).await?;
     Ok(json_response(&json!({"versions": versions})))

@@ -20,10 +20,10 @@ use toml::Spanned;
 
 const CHECK_COMMAND: &str = "gongji desk --check --config";
 const DAY: Duration = Duration::from_secs(86_400);
-const DEFAULT_KEEP_ITEMS: Duration = DAY.saturating_mul(5 * 365);
+const DEFAULT_ITEM_MAX_AGE: Duration = DAY.saturating_mul(5 * 365);
 /// An item's age counts from its draft, and it may wait a week for approval. Its maker must still find the
 /// outcome afterwards.
-const MIN_KEEP_ITEMS: Duration = DAY.saturating_mul(30);
+const MIN_ITEM_MAX_AGE: Duration = DAY.saturating_mul(30);
 const DEFAULT_APPROVE_GIFTS_ABOVE: &str = "5000.00";
 const DEFAULT_MAX_CONNECTIONS: u32 = 2_000;
 const DEFAULT_LISTEN: ([u8; 4], u16) = ([127, 0, 0, 1], 7707);
@@ -82,7 +82,7 @@ pub struct ProxySettings {
 /// line.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Written {
+struct RawSettings {
     listen: Option<SocketAddr>,
     office: Spanned<String>,
     data_dir: PathBuf,
@@ -131,7 +131,7 @@ impl Settings {
     /// # Errors
     /// It cannot be read, is not TOML, or has a wrong key or value. The error names the line.
     pub fn read(path: &Path) -> Result<Settings, CliError> {
-        Checker(SettingsFile::read(path, CHECK_COMMAND)?).settings()
+        SettingsValidator(SettingsFile::read(path, CHECK_COMMAND)?).settings()
     }
 
     /// Parses the text of a settings file.
@@ -140,7 +140,7 @@ impl Settings {
     /// Those of [`Settings::read`].
     pub fn parse(text: &str) -> Result<Settings, CliError> {
         let file = SettingsFile { name: "desk.toml".into(), text: text.into(), check_command: CHECK_COMMAND };
-        Checker(file).settings()
+        SettingsValidator(file).settings()
     }
 
     /// Fails if a counter clerk has no approver, so that large gifts would wait for ever. A reload skips this
@@ -184,11 +184,11 @@ impl Settings {
     }
 }
 
-struct Checker(SettingsFile);
+struct SettingsValidator(SettingsFile);
 
-impl Checker {
+impl SettingsValidator {
     fn settings(&self) -> Result<Settings, CliError> {
-        let written: Written = self.0.parse()?;
+        let written: RawSettings = self.0.parse()?;
         let office =
             Office::parse(written.office.get_ref()).filter(|office| !matches!(office, Office::Area(_)));
         let office = office.ok_or_else(|| {
@@ -210,22 +210,22 @@ impl Checker {
             tls_cert_file: written.tls_cert_file,
             tls_key_file: written.tls_key_file,
             not_repeated: written.not_repeated.into_iter().map(|ItemName(id)| id).collect(),
-            keep_items: self.keep_items(written.keep_items)?,
+            keep_items: self.parse_keep_items(written.keep_items)?,
             max_connections: self.max_connections(written.max_connections)?,
-            approve_gifts_above: self.approve_gifts_above(written.approve_gifts_above)?,
+            approve_gifts_above: self.parse_gift_threshold(written.approve_gifts_above)?,
             certificates: written.certificates,
             proxy: written.proxy.map(|proxy| self.proxy(proxy)).transpose()?,
             staff: self.staff(office, written.staff)?,
         })
     }
 
-    fn keep_items(&self, written: Option<Spanned<String>>) -> Result<Duration, CliError> {
-        let Some(text) = written else { return Ok(DEFAULT_KEEP_ITEMS) };
-        let duration = value::duration(text.get_ref()).ok().filter(|duration| *duration >= MIN_KEEP_ITEMS);
+    fn parse_keep_items(&self, written: Option<Spanned<String>>) -> Result<Duration, CliError> {
+        let Some(text) = written else { return Ok(DEFAULT_ITEM_MAX_AGE) };
+        let duration = value::duration(text.get_ref()).ok().filter(|duration| *duration >= MIN_ITEM_MAX_AGE);
         duration.ok_or_else(|| self.error(&text, tr!("write at least 30 days, like \"1825d\"")))
     }
 
-    fn approve_gifts_above(&self, written: Option<Spanned<String>>) -> Result<Yuan, CliError> {
+    fn parse_gift_threshold(&self, written: Option<Spanned<String>>) -> Result<Yuan, CliError> {
         let text = written.unwrap_or_else(|| Spanned::new(0..0, DEFAULT_APPROVE_GIFTS_ABOVE.into()));
         let advice = || tr!("write the amount in yuan with two decimals, such as 98.60");
         text.get_ref().parse().map_err(|_| self.error(&text, advice()))

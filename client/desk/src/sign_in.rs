@@ -100,7 +100,7 @@ impl Proxy {
     /// The login in the proxy's header. None if the header is repeated, because one copy may come from the
     /// browser.
     fn user<'a>(&self, headers: &'a HeaderMap) -> Option<&'a str> {
-        let value = only(headers.get_all(&self.settings.user_header).iter())?;
+        let value = exactly_one(headers.get_all(&self.settings.user_header).iter())?;
         std::str::from_utf8(value.as_bytes()).ok().filter(|login| !login.is_empty())
     }
 }
@@ -116,7 +116,7 @@ fn common_name(certificate: &CertificateDer<'_>) -> Option<String> {
     name.as_str().ok().map(str::to_owned)
 }
 
-fn only<T>(mut values: impl Iterator<Item = T>) -> Option<T> {
+fn exactly_one<T>(mut values: impl Iterator<Item = T>) -> Option<T> {
     values.next().filter(|_| values.next().is_none())
 }
 

@@ -93,7 +93,7 @@ impl Job {
         let building = read::build(&self.client, self.month, self.owner, OpenMonthPolicy::Refuse, dir);
         let (data, report) =
             Handle::current().block_on(building).map_err(|error| refusal(self.month, error))?;
-        require_agreement(&report)?;
+        require_matching_sums(&report)?;
         let stem = data.file_stem();
         Ok(match self.kind {
             Kind::Workbook => format!("{stem}.xlsx"),
@@ -118,7 +118,7 @@ fn write_archive(dir: &Path, stem: &str, report: &Report) -> io::Result<String> 
 }
 
 /// Refuses a statement whose sums do not agree, and names them. Nobody may sign it, or pay by it.
-fn require_agreement(report: &Report) -> Result<()> {
+fn require_matching_sums(report: &Report) -> Result<()> {
     if report.agrees() {
         return Ok(());
     }
@@ -179,8 +179,8 @@ mod tests {
             counterparties: 0,
             totals: Default::default(),
         };
-        assert!(require_agreement(&report("650.00")).is_ok());
-        let error = require_agreement(&report("649.00")).expect_err("the sums differ");
+        assert!(require_matching_sums(&report("650.00")).is_ok());
+        let error = require_matching_sums(&report("649.00")).expect_err("the sums differ");
         assert!(format!("{error:?}").contains("(payable: 649.00, should be 650.00)"), "{error:?}");
     }
 }

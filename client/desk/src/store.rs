@@ -39,7 +39,7 @@ pub struct Store {
 }
 
 /// An item after an attempt to change it.
-pub struct Updated {
+pub struct UpdateOutcome {
     pub item: Item,
     pub has_changed: bool,
 }
@@ -141,7 +141,7 @@ impl Store {
         id: ItemId,
         applies: impl FnOnce(&Item) -> bool + Send + 'static,
         change: impl FnOnce(&mut Item) + Send + 'static,
-    ) -> Result<Updated> {
+    ) -> Result<UpdateOutcome> {
         let updated = self.with_file(move |store, file| {
             let Some(mut item) = file.get(id)? else { return Ok(None) };
             let has_changed = applies(&item);
@@ -149,7 +149,7 @@ impl Store {
                 change(&mut item);
                 store.save(file, &item)?;
             }
-            Ok(Some(Updated { item, has_changed }))
+            Ok(Some(UpdateOutcome { item, has_changed }))
         });
         updated.await?.ok_or_else(Error::not_found)
     }

@@ -128,7 +128,7 @@ impl Rule {
             }
             Call::ConfirmRecall(payload) => clearing("confirm_recall", line_of!(payload), LineAction::Recall),
             Call::ClosePeriod(payload) => close_period(&payload.month),
-            _ => return general(call),
+            _ => return generic_form_rule(call),
         })
     }
 
@@ -184,7 +184,7 @@ fn suspension(action: &str, party: Option<&pb::Party>) -> Rule {
 
 /// The rule for a transaction type of the generic form. Its dry run shows whether the maker's office may send
 /// it.
-fn general(call: &Call) -> Option<Rule> {
+fn generic_form_rule(call: &Call) -> Option<Rule> {
     let message = pb::Transaction { call: Some(call.clone()), ..Default::default() };
     let json = JsonCodec::of("Transaction").write_compact(&message);
     let (transaction_type, fields) = json.as_object()?.iter().next()?;

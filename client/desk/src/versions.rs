@@ -13,7 +13,7 @@ use std::time::SystemTime;
 use wire::json::JsonCodec;
 
 /// The fields that name a setting. The versions that the ledger returns may lack them.
-const KEYS: [&str; 4] = ["province", "area", "premium", "year"];
+const SETTING_KEY_FIELDS: [&str; 4] = ["province", "area", "premium", "year"];
 
 /// One setting, such as the terms of one area.
 #[derive(Clone, Debug)]
@@ -38,7 +38,7 @@ pub struct Replacement {
 impl Setting {
     /// The setting that a transaction with these fields replaces, if any.
     pub fn of(transaction_type: &str, fields: &Value) -> Option<Setting> {
-        let [province, area, premium, year] = KEYS.map(|name| {
+        let [province, area, premium, year] = SETTING_KEY_FIELDS.map(|name| {
             fields[name].to_string().replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "")
         });
         let (path, pointer) = match transaction_type {
@@ -88,7 +88,7 @@ impl Setting {
 
     /// The later versions that must be set again, so that none of them reverts a value that the replacement
     /// changes. A version that has changed that value itself keeps its own.
-    pub(crate) fn carried_forward(&self, replacement: &Replacement) -> Vec<Value> {
+    pub(crate) fn later_versions_to_update(&self, replacement: &Replacement) -> Vec<Value> {
         // These settings have a single value, so a later version inherits nothing.
         if ["set_tariff", "set_area_open"].contains(&self.transaction_type.as_str()) {
             return Vec::new();
@@ -143,7 +143,7 @@ fn by_date(versions: &[Value]) -> BTreeMap<Option<SystemTime>, &Value> {
 /// A version with the keys of another.
 fn with_keys(version: &Value, other: &Value) -> Value {
     let mut version = version.clone();
-    for key in KEYS.into_iter().filter(|key| other.get(key).is_some()) {
+    for key in SETTING_KEY_FIELDS.into_iter().filter(|key| other.get(key).is_some()) {
         version[key] = other[key].clone();
     }
     version
@@ -194,7 +194,8 @@ mod tests {
         ];
         let mut february = version(2, json!({"raises_per_day": 3}));
         february["province"] = "32".into();
-        let carried = setting.carried_forward(&setting.replacement(&february, &versions).expect("fields"));
+        let carried =
+            setting.later_versions_to_update(&setting.replacement(&february, &versions).expect("fields"));
         let expected = [
             version(3, json!({"direct_aid": true, "raises_per_day": 3})),
             version(4, json!({"direct_aid": true, "raises_per_day": 9})),

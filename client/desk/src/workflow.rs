@@ -2,14 +2,14 @@
 
 mod repetition;
 
-use crate::cards::Cards;
+use crate::cards::RecentMaskedNumbers;
 use crate::delivery::Delivery;
 use crate::draft::{self, Typed};
 use crate::error::{Error, Result};
 use crate::item::{Action, ApprovalReason, Check, Item, ItemId, Outdated, State, search_key};
 use crate::settings::Settings;
 use crate::staff::{Clerk, Role, staff_name};
-use crate::store::{Search, Store, Updated};
+use crate::store::{Search, Store, UpdateOutcome};
 use crate::subject_locks::SubjectLocks;
 use crate::{funding, gifts, particulars, restored, results};
 use axum::http::StatusCode;
@@ -17,7 +17,7 @@ use client::{Client, Yuan};
 use parking_lot::Mutex;
 use program::monitor::{Counters, counters};
 use program::tr;
-use repetition::Repetition;
+use repetition::LostItemResender;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -31,13 +31,13 @@ const QUERY_DEADLINE: Duration = Duration::from_secs(5);
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 const PURGE_INTERVAL: Duration = Duration::from_secs(3_600);
 /// The time for which a draft is kept. For most of it, its page says that it is outdated.
-const KEEP_DRAFTS: Duration = Duration::from_secs(86_400);
+const DRAFT_MAX_AGE: Duration = Duration::from_secs(86_400);
 
 pub struct Workflow {
     client: Client,
     pub store: Arc<Store>,
-    pub cards: Cards,
-    pub repetition: Repetition,
+    pub cards: RecentMaskedNumbers,
+    pub repetition: LostItemResender,
     approve_gifts_above: Yuan,
     locks: SubjectLocks,
     started_at: SystemTime,
@@ -66,7 +66,7 @@ impl Workflow {
     pub fn new(client: Client, store: Arc<Store>, settings: &Settings) -> Workflow {
         let outcomes = counters("outcome", State::OUTCOMES.map(|state| (state.name(), 0)));
         Workflow {
-            repetition: Repetition::new(
+            repetition: LostItemResender::new(
                 &client,
                 settings.office,
                 store.name(),
@@ -74,7 +74,7 @@ impl Workflow {
             ),
             client,
             store,
-            cards: Cards::default(),
+            cards: RecentMaskedNumbers::default(),
             approve_gifts_above: settings.approve_gifts_above,
             started_at: SystemTime::now(),
             locks: SubjectLocks::default(),
@@ -90,7 +90,7 @@ impl Workflow {
         draft::complete(&self.client.within(QUERY_DEADLINE), maker, &mut item).await?;
         item.concern = self.concern(&item).await?;
         item.needs_approval |= item.concern.is_some();
-        item.same_references = self.same_references(&item).await?;
+        item.same_references = self.find_reused_references(&item).await?;
         let persons = item.persons();
         item.masks = self.cards.masks_of(&maker.login);
         item.masks.retain(|person, _| persons.contains(person));
@@ -106,7 +106,7 @@ impl Workflow {
 
     /// Finds earlier items with the same bank references. One transfer may pay several lines, so a reuse is
     /// shown to maker and approver, and not refused.
-    async fn same_references(&self, item: &Item) -> Result<BTreeMap<String, String>> {
+    async fn find_reused_references(&self, item: &Item) -> Result<BTreeMap<String, String>> {
         let references: HashSet<&String> =
             item.steps.iter().filter_map(|step| item.reference_of(step)).collect();
         let mut same = BTreeMap::new();
@@ -209,7 +209,7 @@ impl Workflow {
             self.repetition.notice(self).await?;
         }
         let review = self.review(&item, staff).await?;
-        let check = (from == State::Waiting).then(|| command.to_check());
+        let check = (from == State::Waiting).then(|| command.to_approver_decision());
         let change = move |item: &mut Item| match review {
             Review::Outdated(cause) => item.outdate(cause),
             Review::Current { changed_steps, concern } => {
@@ -228,7 +228,7 @@ impl Workflow {
         };
 
         // Claim the item before storing it as released, so that the background task does not send it, too.
-        let claim = self.claim(item.id);
+        let claim = self.take_send_permit(item.id);
         let updated = self.store.update(item.id, move |item| item.state == from, change).await?;
         self.record(&updated, Some(&command.actor));
         if let Some(claim) = claim.filter(|_| updated.has_changed && updated.item.is_being_sent()) {
@@ -253,7 +253,7 @@ impl Workflow {
 
     /// Stores a lost item as `released`, sends it, and waits a while for its outcome.
     pub async fn send_again(self: &Arc<Self>, lost: &Item, released: Item) -> Result<Item> {
-        let claim = self.claim(lost.id);
+        let claim = self.take_send_permit(lost.id);
         let item = self.change(lost, |item| *item = released).await?;
         if let Some(claim) = claim.filter(|_| item.is_being_sent()) {
             let is_first = true;
@@ -290,7 +290,7 @@ impl Workflow {
     }
 
     async fn reject(&self, command: &Command) -> Result<()> {
-        let check = command.to_check();
+        let check = command.to_approver_decision();
         let reject = |item: &mut Item| {
             item.state = State::Rejected;
             item.check = Some(check);
@@ -309,8 +309,8 @@ impl Workflow {
         Ok(())
     }
 
-    fn record(&self, updated: &Updated, actor: Option<&Clerk>) {
-        let Updated { item, has_changed: true } = updated else { return };
+    fn record(&self, updated: &UpdateOutcome, actor: Option<&Clerk>) {
+        let UpdateOutcome { item, has_changed: true } = updated else { return };
         let state = item.state.name();
         if item.is_given_up {
             tracing::error!(item = %item.id, "the outcome of an item stays unknown, because its request id has expired or its setting has changed");
@@ -324,9 +324,9 @@ impl Workflow {
     }
 
     /// Takes the right to send an item, unless a task has it.
-    fn claim(self: &Arc<Self>, item: ItemId) -> Option<Claim> {
+    fn take_send_permit(self: &Arc<Self>, item: ItemId) -> Option<SendPermit> {
         let is_free = self.sending.lock().insert(item);
-        is_free.then(|| Claim { workflow: self.clone(), item })
+        is_free.then(|| SendPermit { workflow: self.clone(), item })
     }
 
     /// The background task. It resumes sending, outdates old items, and removes what need not be kept.
@@ -348,7 +348,7 @@ impl Workflow {
             }
             if next_purge <= Instant::now() || !self.store.is_up() {
                 let ago = |age| SystemTime::now().checked_sub(age).unwrap_or(UNIX_EPOCH);
-                _ = self.store.purge(ago(KEEP_DRAFTS), ago(keep_items)).await;
+                _ = self.store.purge(ago(DRAFT_MAX_AGE), ago(keep_items)).await;
                 next_purge = Instant::now() + PURGE_INTERVAL;
             }
             sleep(UPKEEP_INTERVAL).await;
@@ -361,7 +361,7 @@ impl Workflow {
                 self.store.update(item.id, Item::is_too_old, |item| item.outdate(Outdated::Age)).await?;
             self.record(&updated, None);
         } else if item.is_being_sent()
-            && let Some(claim) = self.claim(item.id)
+            && let Some(claim) = self.take_send_permit(item.id)
         {
             // Its task may have just ended.
             let item = self.store.get(item.id).await?;
@@ -376,12 +376,12 @@ impl Workflow {
 }
 
 /// The right to send an item, which one task has at a time.
-struct Claim {
+struct SendPermit {
     workflow: Arc<Workflow>,
     item: ItemId,
 }
 
-impl Claim {
+impl SendPermit {
     /// Sends the item, and stores its outcome. If that fails, the upkeep sends it again, and gets the same
     /// answers.
     async fn deliver(self, delivery: Delivery) {
@@ -393,14 +393,14 @@ impl Claim {
     }
 }
 
-impl Drop for Claim {
+impl Drop for SendPermit {
     fn drop(&mut self) {
         self.workflow.sending.lock().remove(&self.item);
     }
 }
 
 impl Command {
-    fn to_check(&self) -> Check {
+    fn to_approver_decision(&self) -> Check {
         Check { checker: (&self.actor).into(), at: SystemTime::now(), note: self.note.clone() }
     }
 }
@@ -412,7 +412,7 @@ fn authorize(item: &Item, command: &Command) -> Result<()> {
         let text = || tr!("the ledger would refuse this item, so it cannot be sent");
         return Err(Error::new(StatusCode::CONFLICT, "FORECAST_REFUSED", text));
     }
-    if item.entitles(actor, *action) {
+    if item.permits_action(actor, *action) {
         return Ok(());
     }
     match (action, item.is_made_by(actor)) {

@@ -33,7 +33,7 @@ pub struct Answer {
     /// True if the body is whole, and its encoding is understood.
     pub is_decoded: bool,
     /// The part behind `body` that is still on its way. It goes to the hospital as it comes.
-    unread: Option<Unread>,
+    unread: Option<UnreadBody>,
     charset: Charset,
     /// The body as a message. None if it is something else, such as a file, or if it is not read to its end.
     pub message: Option<Fields>,
@@ -42,7 +42,7 @@ pub struct Answer {
 }
 
 #[derive(Debug)]
-struct Unread {
+struct UnreadBody {
     body: Incoming,
     /// The length of the whole answer, if the platform has stated it.
     length: Option<u64>,
@@ -50,13 +50,13 @@ struct Unread {
     deadline: Instant,
 }
 
-impl Unread {
+impl UnreadBody {
     /// Appends to `bytes` while `fits` accepts their length. Returns the unread rest, if any.
     async fn read_into(
         mut self,
         bytes: &mut Vec<u8>,
         mut fits: impl FnMut(usize) -> bool,
-    ) -> Result<Option<Unread>, String> {
+    ) -> Result<Option<UnreadBody>, String> {
         while fits(bytes.len()) {
             let frame = timeout_at(self.deadline, self.body.frame()).await.map_err(|_| NO_ANSWER_IN_TIME)?;
             let Some(frame) = frame else { return Ok(None) };
@@ -86,7 +86,7 @@ impl Answer {
         budget: &MemoryBudget,
     ) -> Result<Answer, String> {
         let (head, body) = response.into_parts();
-        let unread = Unread { length: body.size_hint().exact(), body, deadline };
+        let unread = UnreadBody { length: body.size_hint().exact(), body, deadline };
         let mut bytes = Vec::new();
         let unread = unread.read_into(&mut bytes, |length| length <= LARGE_MESSAGE_BYTES).await?;
         let mut answer = Answer {
@@ -153,7 +153,7 @@ impl Answer {
 
     /// True if the platform has done nothing, and wants the request at another address. 302 and 303 may point
     /// to a result.
-    pub fn is_moved(&self) -> bool {
+    pub fn is_retry_redirect(&self) -> bool {
         matches!(self.status.as_u16(), 301 | 307 | 308)
     }
 
@@ -161,7 +161,7 @@ impl Answer {
     /// it, or be redirected to one.
     pub fn may_hide_outcome(&self) -> bool {
         let is_error = self.status.is_client_error() || self.status.is_server_error();
-        !(self.is_done() || self.is_refused() || self.is_moved() || is_error)
+        !(self.is_done() || self.is_refused() || self.is_retry_redirect() || is_error)
     }
 
     /// True if it looks like the result of a transaction of the national interface, in any form.

@@ -86,7 +86,7 @@ impl Gateway {
         let mut warnings = Vec::new();
         match client.key_status(&settings.person_key()?.fingerprint()).await.map_err(|_| unanswered())? {
             KeyStatus::Recorded => {}
-            KeyStatus::Foreign => return Err(foreign_key()),
+            KeyStatus::Foreign => return Err(unknown_person_key_error()),
             KeyStatus::NoneRecorded | KeyStatus::NotRequired => warnings.push(tr!(
                 "person_key_file is not checked, because the ledger has no fingerprint of a key yet"
             )),
@@ -107,7 +107,7 @@ impl Gateway {
 }
 
 /// The error for a pseudonymisation key that the ledger does not have.
-pub fn foreign_key() -> CliError {
+pub fn unknown_person_key_error() -> CliError {
     CliError::new(Exit::Differs, tr!("this pseudonymisation key is another one than the ledger's"))
         .next(tr!("get the key that is in force from the national agency"))
 }

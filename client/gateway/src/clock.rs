@@ -5,7 +5,7 @@ use jiff::civil::DateTime;
 use jiff::tz::{self, Offset};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-const CHINA: Offset = tz::offset(8);
+const CHINA_UTC_OFFSET: Offset = tz::offset(8);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// The length of a time in digits, down to the seconds: "20261123101530".
 pub const TIME_DIGITS: usize = 14;
@@ -20,23 +20,26 @@ pub fn seconds(time: SystemTime) -> u64 {
     time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
 }
 
-fn in_china(time: SystemTime, format: &str) -> String {
-    CHINA.to_datetime(Timestamp::try_from(time).unwrap_or(Timestamp::MAX)).strftime(format).to_string()
+fn format_china_time(time: SystemTime, format: &str) -> String {
+    CHINA_UTC_OFFSET
+        .to_datetime(Timestamp::try_from(time).unwrap_or(Timestamp::MAX))
+        .strftime(format)
+        .to_string()
 }
 
 /// A date and a time: "2026-11-23 10:15:30".
 pub fn date_time(time: SystemTime) -> String {
-    in_china(time, "%F %T")
+    format_china_time(time, "%F %T")
 }
 
 /// A date: "2026-11-23".
 pub fn date(time: SystemTime) -> String {
-    in_china(time, "%F")
+    format_china_time(time, "%F")
 }
 
 /// A time in 17 digits, with milliseconds: "20261123101530293".
 pub fn digits(time: SystemTime) -> String {
-    in_china(time, "%Y%m%d%H%M%S%3f")
+    format_china_time(time, "%Y%m%d%H%M%S%3f")
 }
 
 /// Reads a time in 14 digits, or in 12 without the century.
@@ -45,7 +48,7 @@ pub fn from_digits(text: &str) -> Option<SystemTime> {
     if text.len() != TIME_DIGITS || !text.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    let time = CHINA.to_timestamp(DateTime::strptime("%Y%m%d%H%M%S", text).ok()?).ok()?;
+    let time = CHINA_UTC_OFFSET.to_timestamp(DateTime::strptime("%Y%m%d%H%M%S", text).ok()?).ok()?;
     SystemTime::try_from(time).ok().filter(|time| *time >= UNIX_EPOCH)
 }
 

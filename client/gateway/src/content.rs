@@ -25,7 +25,7 @@ pub struct Content {
     /// The body without compression. A text is in UTF-8 or GBK.
     pub decoded: Bytes,
     codings: Vec<String>,
-    wide_text: Option<WideText>,
+    wide_text: Option<WideEncoding>,
 }
 
 impl Content {
@@ -42,7 +42,7 @@ impl Content {
         budget: &MemoryBudget,
     ) -> Result<Content, GatewayError> {
         let codings = content_codings(headers);
-        if codings.is_empty() && coding_by_magic(&body).is_none() && WideText::of(&body).is_none() {
+        if codings.is_empty() && coding_by_magic(&body).is_none() && WideEncoding::of(&body).is_none() {
             return Ok(Content::verbatim(body));
         }
         let budget = budget.clone();
@@ -56,7 +56,7 @@ impl Content {
         budget: &MemoryBudget,
     ) -> Result<Content, GatewayError> {
         let decompressed = if codings.len() > MAX_CODINGS {
-            Err(unreadable())
+            Err(undecodable_error())
         } else {
             codings.iter().try_rfold(body.clone(), |bytes, coding| decompress(coding, &bytes, limit, budget))
         };
@@ -70,7 +70,7 @@ impl Content {
             content.decoded = decompress(coding, &content.decoded, limit, budget)?;
             content.codings.insert(0, coding.into());
         }
-        content.wide_text = WideText::of(&content.decoded);
+        content.wide_text = WideEncoding::of(&content.decoded);
         if let Some(wide_text) = content.wide_text {
             content.decoded = wide_text.read(&content.decoded).into();
         }
@@ -144,10 +144,16 @@ fn decompress(
     limit: usize,
     budget: &MemoryBudget,
 ) -> Result<Bytes, GatewayError> {
-    let mut decoder = decoder(coding, bytes).map_err(|_| unreadable())?;
+    let mut decoder = decoder(coding, bytes).map_err(|_| undecodable_error())?;
     let mut reservation = budget.reservation();
     let mut decoded = Vec::new();
-    while decoder.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut decoded).map_err(|_| unreadable())? > 0 {
+    while decoder
+        .by_ref()
+        .take(CHUNK_BYTES as u64)
+        .read_to_end(&mut decoded)
+        .map_err(|_| undecodable_error())?
+        > 0
+    {
         if decoded.len() > limit {
             return Err(GatewayError::refused(format!("报文解压后超过 {limit} 字节，本次未办理")));
         }
@@ -169,7 +175,7 @@ fn compress(coding: &str, bytes: &[u8]) -> io::Result<Vec<u8>> {
     Ok(compressed)
 }
 
-fn unreadable() -> GatewayError {
+fn undecodable_error() -> GatewayError {
     GatewayError::invalid_field(
         "Content-Encoding",
         "无法解压：应为完整的 gzip、deflate、br 或 zstd，本次未办理",
@@ -177,21 +183,21 @@ fn unreadable() -> GatewayError {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct WideText {
+struct WideEncoding {
     unit_bytes: usize,
     is_big_endian: bool,
     has_mark: bool,
 }
 
-impl WideText {
+impl WideEncoding {
     /// Recognizes a text that begins with a byte order mark or a character of ASCII, as parsers of JSON do.
-    fn of(bytes: &[u8]) -> Option<WideText> {
+    fn of(bytes: &[u8]) -> Option<WideEncoding> {
         [(4, true), (4, false), (2, true), (2, false)].into_iter().find_map(|(unit_bytes, is_big_endian)| {
-            let form = WideText { unit_bytes, is_big_endian, has_mark: false };
+            let form = WideEncoding { unit_bytes, is_big_endian, has_mark: false };
             let first = char::from_u32(form.units(bytes).next()?)?;
             let has_mark = first == BYTE_ORDER_MARK;
             (has_mark || first.is_ascii_graphic() || first.is_ascii_whitespace())
-                .then_some(WideText { has_mark, ..form })
+                .then_some(WideEncoding { has_mark, ..form })
         })
     }
 

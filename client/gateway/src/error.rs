@@ -95,7 +95,7 @@ impl From<Error> for GatewayError {
 
 /// True if the node is too old to know a query. For a gateway's certificate, that may show as
 /// `MethodNotYours`, because the node checks permission first.
-pub fn is_unknown_query(error: &Error) -> bool {
+pub fn is_unsupported_query(error: &Error) -> bool {
     matches!(
         error,
         Error::Rejected { code: tonic::Code::Unimplemented, .. }
@@ -120,7 +120,7 @@ mod tests {
     #[test]
     fn an_older_node_has_two_ways_not_to_know_a_query() {
         let is_unknown =
-            |code, reason| is_unknown_query(&Error::Rejected { code, reason, message: String::new() });
+            |code, reason| is_unsupported_query(&Error::Rejected { code, reason, message: String::new() });
         assert!(is_unknown(Code::Unimplemented, None));
         assert!(is_unknown(Code::PermissionDenied, Some(Reason::MethodNotYours)));
         assert!(!is_unknown(Code::PermissionDenied, Some(Reason::CallerNotYours)));

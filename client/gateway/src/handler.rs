@@ -8,13 +8,13 @@ use crate::error::GatewayError;
 use crate::fields::Fields;
 use crate::front::Front;
 use crate::incidents::{Incident, report, report_non_national, report_unread_transaction};
-use crate::members::{Members, Sender};
+use crate::members::{ListedInstitutions, Sender};
 use crate::message::{self, Charset, Output, Quirks, Request};
 use crate::monitor::Monitor;
 use crate::person::Persons;
 use crate::refusal::Refusal;
 use crate::sandbox::{Fault, Reply, Sandbox};
-use crate::settings::{Member, Settings};
+use crate::settings::{ListedInstitution, Settings};
 use crate::trace;
 use crate::upstream::Upstream;
 use axum::body::to_bytes;
@@ -43,7 +43,7 @@ pub(crate) struct Peer(pub IpAddr);
 
 /// The secrets and certificates, which can be replaced while the gateway runs.
 pub(crate) struct Credentials {
-    pub members: Members,
+    pub members: ListedInstitutions,
     pub certificate: Option<ServerCertificate>,
     pub authorities: Option<TlsConnector>,
 }
@@ -59,7 +59,7 @@ impl Credentials {
             settings.upstream_ca_file.as_deref().map(|file| program::tls::client_config(file, None));
         let unusable = |why: program::i18n::Message| crate::settings::invalid(why.to_string());
         Ok(Credentials {
-            members: Members::read(settings)?,
+            members: ListedInstitutions::read(settings)?,
             certificate: certificate.transpose().map_err(unusable)?,
             authorities: upstream.transpose().map_err(unusable)?.map(|config| Arc::new(config).into()),
         })
@@ -308,7 +308,7 @@ impl Gateway {
         &self,
         sandbox: &Sandbox,
         request: &Request,
-        member: Option<&Member>,
+        member: Option<&ListedInstitution>,
         received: SystemTime,
     ) -> Response {
         let (result, fault) = match sandbox.answer(request, quirks(member), received).await {
@@ -339,7 +339,7 @@ impl Gateway {
 
     fn write_answer(
         &self,
-        member: Option<&Member>,
+        member: Option<&ListedInstitution>,
         area: &str,
         received: SystemTime,
         result: Result<Output, GatewayError>,
@@ -351,14 +351,17 @@ impl Gateway {
                 return StatusCode::GATEWAY_TIMEOUT.into_response();
             }
         };
-        json(member, &message::answer(result, quirks(member), area, received, clock::now()))
+        json_response(member, &message::answer(result, quirks(member), area, received, clock::now()))
     }
 
     /// The platform answers an unknown transaction in a form of its own.
-    fn unknown_infno(&self, member: Option<&Member>, received: SystemTime) -> Response {
+    fn unknown_infno(&self, member: Option<&ListedInstitution>, received: SystemTime) -> Response {
         let number = clock::seconds(received);
         let text = format!("FSI-FSI-交易报文不正确：未知交易编号！,异常流水号:{number}");
-        json(member, &Fields::default().with("type", "error").with("infcode", -1).with("err_msg", text))
+        json_response(
+            member,
+            &Fields::default().with("type", "error").with("infcode", -1).with("err_msg", text),
+        )
     }
 }
 
@@ -381,11 +384,11 @@ pub fn example() -> String {
     message.to_string()
 }
 
-fn quirks(member: Option<&Member>) -> Quirks {
+fn quirks(member: Option<&ListedInstitution>) -> Quirks {
     member.map(|member| member.quirks).unwrap_or_default()
 }
 
-fn json(member: Option<&Member>, message: &Fields) -> Response {
+fn json_response(member: Option<&ListedInstitution>, message: &Fields) -> Response {
     let charset = quirks(member).charset;
     let kind = format!("application/json; charset={}", charset.name());
     ([(header::CONTENT_TYPE, kind)], charset.write(message.to_string())).into_response()

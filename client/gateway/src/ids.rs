@@ -20,7 +20,7 @@ const TIME_SLOT: Duration = Duration::from_secs(10 * 60);
 /// The oldest time of a message that a request id may have. The ledger accepts a day.
 const MAX_AGE: Duration = Duration::from_secs(23 * 60 * 60);
 /// The longest time by which a message's time may lie in the future. The ledger accepts an hour.
-const MAX_LEAD: Duration = Duration::from_secs(50 * 60);
+const MAX_TIME_AHEAD: Duration = Duration::from_secs(50 * 60);
 
 /// The hash that tells a message from all others. It fills the random part of a UUIDv7.
 pub type MessageHash = [u8; 10];
@@ -56,10 +56,10 @@ pub fn province(institution: &str) -> Option<&str> {
 ///
 /// The time is the message's own if the ledger accepts that. Otherwise, it is the beginning of the gateway's
 /// time slot.
-pub fn timestamps(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
+pub fn request_id_timestamps(msgid: &str, now: SystemTime) -> Vec<SystemTime> {
     let own = timestamp(msgid);
     let is_accepted =
-        |margin| own.is_some_and(|at| now - MAX_AGE + margin <= at && at <= now + MAX_LEAD - margin);
+        |margin| own.is_some_and(|at| now - MAX_AGE + margin <= at && at <= now + MAX_TIME_AHEAD - margin);
     let slot =
         UNIX_EPOCH + Duration::from_secs(clock::seconds(now) / TIME_SLOT.as_secs() * TIME_SLOT.as_secs());
     let slots = [slot, slot - TIME_SLOT, slot + TIME_SLOT];
@@ -170,11 +170,11 @@ mod tests {
         let written = timestamp(timed).expect("a time");
         for msgid in [timed, "9F86D081884C7D659A2FEAA0C55AD015"] {
             for minutes in 0..30 * 60 {
-                let sent = written - 3 * MAX_LEAD + Duration::from_secs(minutes * 60);
-                let at = timestamps(msgid, sent)[0];
-                assert!(sent - MAX_AGE <= at && at <= sent + MAX_LEAD);
+                let sent = written - 3 * MAX_TIME_AHEAD + Duration::from_secs(minutes * 60);
+                let at = request_id_timestamps(msgid, sent)[0];
+                assert!(sent - MAX_AGE <= at && at <= sent + MAX_TIME_AHEAD);
                 for reversed in [sent - TIME_SLOT / 2, sent + TIME_SLOT / 2] {
-                    assert!(timestamps(msgid, reversed).contains(&at), "{msgid} {minutes}");
+                    assert!(request_id_timestamps(msgid, reversed).contains(&at), "{msgid} {minutes}");
                 }
             }
         }

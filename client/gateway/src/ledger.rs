@@ -1,7 +1,7 @@
 //! Calls the ledger for an institution: payments, dry runs, refunds and reversals, with request ids derived
 //! from the messages.
 
-use crate::error::{GatewayError, into_success, is_unknown_query};
+use crate::error::{GatewayError, into_success, is_unsupported_query};
 use crate::ids::{self, MessageHash};
 use crate::lost_days::LostDays;
 use crate::message::{MoneyTransaction, SETTLEMENTS};
@@ -155,7 +155,7 @@ impl LedgerClient {
     }
 
     /// Lets the ledger refuse a message whose id has the national form and a wrong time, as a platform does.
-    pub fn strict(self) -> LedgerClient {
+    pub fn with_strict_msgid_time(self) -> LedgerClient {
         LedgerClient { is_strict: true, ..self }
     }
 
@@ -173,7 +173,7 @@ impl LedgerClient {
     fn request_ids(&self, infno: &str, msgid: &str) -> Vec<RequestId> {
         let timestamps = match ids::timestamp(msgid) {
             Some(own) if self.is_strict && msgid.contains(&self.institution) => vec![own],
-            _ => ids::timestamps(msgid, clock::now()),
+            _ => ids::request_id_timestamps(msgid, clock::now()),
         };
         let hash = self.hash(infno, msgid);
         timestamps.into_iter().map(|at| ids::request(&hash, at)).collect()
@@ -185,7 +185,7 @@ impl LedgerClient {
     }
 
     /// The request id of a message whose own time the ledger refuses, because ledger time was set back since.
-    pub fn request_at_current_time(&self, infno: &str, msgid: &str) -> RequestId {
+    pub fn request_id_at_current_time(&self, infno: &str, msgid: &str) -> RequestId {
         ids::request(&self.hash(infno, msgid), clock::now())
     }
 
@@ -304,7 +304,7 @@ impl LedgerClient {
     /// The bills whose aid a restore has lost, and that are neither entered again nor booked as cash.
     pub async fn lost_bills(&self) -> Result<Vec<String>, GatewayError> {
         match self.client.within(DAY_QUERY_TIMEOUT).restore_for(&self.institution).await {
-            Err(error) if is_unknown_query(&error) => Ok(Vec::new()),
+            Err(error) if is_unsupported_query(&error) => Ok(Vec::new()),
             Err(client::Error::Malformed { .. }) => Ok(Vec::new()),
             read => Ok(read?.value.map(|restore| restore.lost_bills).unwrap_or_default()),
         }

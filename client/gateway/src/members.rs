@@ -2,7 +2,7 @@
 
 use crate::message::Request;
 use crate::refusal::Refusal;
-use crate::settings::{Member, Settings, Signing};
+use crate::settings::{ListedInstitution, Settings, Signing};
 use crate::signature::{FAMILIES, Family};
 use axum::http::HeaderMap;
 use program::CliError;
@@ -16,7 +16,7 @@ const SANDBOX_SECRETS: [(&str, &str); 3] =
 /// The sender of a request that is admitted.
 pub enum Sender<'a> {
     /// An institution of the settings, with the secret that it has used.
-    Listed(&'a Member),
+    Listed(&'a ListedInstitution),
     /// Anybody, because the settings list nobody.
     Anybody,
     /// Another institution. Only the platform can check it, so the ledger must not act for it.
@@ -24,25 +24,25 @@ pub enum Sender<'a> {
 }
 
 /// The institutions of the settings.
-pub struct Members {
+pub struct ListedInstitutions {
     /// Each institution, once for each of its secrets.
-    pub listed: BTreeMap<String, Vec<Member>>,
+    pub listed: BTreeMap<String, Vec<ListedInstitution>>,
     pass_unlisted: bool,
     is_sandbox: bool,
 }
 
-impl Members {
+impl ListedInstitutions {
     /// Reads the secrets.
-    pub fn read(settings: &Settings) -> Result<Members, CliError> {
+    pub fn read(settings: &Settings) -> Result<ListedInstitutions, CliError> {
         let pass_unlisted = settings.pass_unlisted;
         let is_sandbox = settings.upstream.is_none();
-        Ok(Members { listed: settings.members()?, pass_unlisted, is_sandbox })
+        Ok(ListedInstitutions { listed: settings.members()?, pass_unlisted, is_sandbox })
     }
 
     /// True if a request may be forwarded that is not a message of the national interface, and so names no
     /// institution.
     pub fn admits_non_national(&self, headers: &HeaderMap, body: &[u8], now: SystemTime) -> bool {
-        let may_be_sender = |member: &Member| {
+        let may_be_sender = |member: &ListedInstitution| {
             member.signing.as_ref().is_none_or(|Signing { family, key }| {
                 family.key(headers) == Some(key.id.as_str()) && family.check(&key.secret, headers, body, now)
             })
@@ -59,7 +59,7 @@ impl Members {
         body: &[u8],
         now: SystemTime,
     ) -> Result<Sender<'_>, Refusal> {
-        let has_key = |member: &Member| {
+        let has_key = |member: &ListedInstitution| {
             member
                 .signing
                 .as_ref()

@@ -112,12 +112,12 @@ impl Monitor {
     }
 
     /// Counts the time of an answer of the platform.
-    pub fn platform_answered(&self, elapsed: Duration) {
+    pub fn record_platform_latency(&self, elapsed: Duration) {
         self.platform_durations.observe(elapsed.as_secs_f64());
     }
 
     /// Logs and counts a request that the platform has not answered.
-    pub fn platform_failed(&self, cause: &'static str, why: &str) {
+    pub fn record_platform_failure(&self, cause: &'static str, why: &str) {
         self.platform_errors.get_or_create(&[("cause", cause)]).inc();
         tracing::warn!(cause, why, "a request to the platform has failed");
     }

@@ -48,7 +48,7 @@ impl Persons {
     /// The patient of an answer, from its identity document or else from the cache of `psn_no`. Updates the
     /// cache. A masked or irregular number never replaces a valid one.
     pub fn identify(&self, fields: &Fields, psn_no: Option<String>) -> Option<Patient> {
-        let named = self.named_in(fields);
+        let named = self.patient_from_document(fields);
         let Some(psn_no) = psn_no else { return named };
         let earlier = self.recall(&psn_no);
         match (named, earlier) {
@@ -68,7 +68,7 @@ impl Persons {
     }
 
     /// The patient whose identity document an answer has, if it is legible.
-    fn named_in(&self, fields: &Fields) -> Option<Patient> {
+    fn patient_from_document(&self, fields: &Fields) -> Option<Patient> {
         let kind = fields.text("psn_cert_type")?;
         let number = fields.text("certno")?;
         let document = IdentityDocument::parse(&kind, &number, OddNumbers::Admit).ok()?;

@@ -37,10 +37,12 @@ impl Address<'_> {
 pub fn target(location: &str, upstream: &str, host: Option<&str>) -> Target {
     let Some(upstream) = Address::parse(upstream) else { return Target::Elsewhere };
     let at_gateway = match Address::parse(location) {
-        None if location.starts_with('/') => below(location, upstream.path).or(Some(location.to_owned())),
+        None if location.starts_with('/') => {
+            path_at_gateway(location, upstream.path).or(Some(location.to_owned()))
+        }
         None => Some(location.to_owned()),
         Some(address) if address.is_at(upstream.scheme, upstream.authority) => {
-            below(address.path, upstream.path)
+            path_at_gateway(address.path, upstream.path)
         }
         Some(address) => host.filter(|host| address.is_at(address.scheme, host)).map(|_| location.to_owned()),
     };
@@ -48,7 +50,7 @@ pub fn target(location: &str, upstream: &str, host: Option<&str>) -> Target {
 }
 
 /// The path at the gateway for a path at the platform, if the gateway can reach that.
-fn below(path: &str, base: &str) -> Option<String> {
+fn path_at_gateway(path: &str, base: &str) -> Option<String> {
     let rest = path.strip_prefix(base).filter(|rest| rest.is_empty() || rest.starts_with(['/', '?', '#']))?;
     // Two slashes would name another host.
     Some(format!("/{}", rest.trim_start_matches('/')))

@@ -9,7 +9,7 @@ mod doubt;
 
 pub use doubt::Doubt;
 
-use crate::error::{GatewayError, is_unknown_query};
+use crate::error::{GatewayError, is_unsupported_query};
 use crate::ledger::{LedgerClient, Share};
 use crate::payment::fen;
 use crate::{book, ids, lost_days};
@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::SystemTime;
 
 /// A reversal finds a payment under the number of any kind of settlement.
-const SETTLEMENT: &str = "2207";
+const SETTLEMENT_INFNO: &str = "2207";
 
 /// A settlement or a cancellation, as the till was told of it.
 #[derive(Clone, Debug)]
@@ -166,10 +166,10 @@ impl TillRow {
             booked_on: Some(self.day.clone()),
         };
         // A refusal would use up the request id, which a later run needs.
-        let mut id = ledger.request(SETTLEMENT, &self.msgid);
+        let mut id = ledger.request(SETTLEMENT_INFNO, &self.msgid);
         let mut forecast = ledger.forecast(id, &share).await;
         if forecast.as_ref().is_err_and(|error| error.is(Reason::RequestExpired)) {
-            id = ledger.request_at_current_time(SETTLEMENT, &self.msgid);
+            id = ledger.request_id_at_current_time(SETTLEMENT_INFNO, &self.msgid);
             forecast = ledger.forecast(id, &share).await;
         }
         let parts = forecast?;
@@ -310,8 +310,9 @@ pub async fn reenter(
     }
 
     for (bill, rows) in bills {
-        let outcome = Outcome { doubt: doubts.get(&bill).copied(), reason: reasons.get(&bill).copied() };
-        let difference = conclude(client, &rows, outcome, is_dry_run).await;
+        let outcome =
+            EntryObstacles { doubt: doubts.get(&bill).copied(), reason: reasons.get(&bill).copied() };
+        let difference = reconcile_bill(client, &rows, outcome, is_dry_run).await;
         report.differences.extend(difference.map_err(|error| rows[0].interruption(error))?);
     }
     match last_restore(client).await?.as_ref().map(lost_days::times) {
@@ -327,24 +328,24 @@ pub async fn reenter(
 pub async fn last_restore(client: &Client) -> Result<Option<Restore>, Interruption> {
     match client.restore().await {
         Ok(read) => Ok(read.value),
-        Err(error) if is_unknown_query(&error) => Err(Interruption::OlderNode),
+        Err(error) if is_unsupported_query(&error) => Err(Interruption::OlderNode),
         Err(_) => Err(Interruption::NoAnswer),
     }
 }
 
 /// What has kept the rows of a bill from being entered.
 #[derive(Clone, Copy)]
-struct Outcome {
+struct EntryObstacles {
     doubt: Option<Doubt>,
     reason: Option<Reason>,
 }
 
 /// Compares the rows of a bill with the ledger after a run, and records what they say of a bill without a
 /// payment.
-async fn conclude(
+async fn reconcile_bill(
     client: &Client,
     rows: &[&TillRow],
-    Outcome { doubt, reason }: Outcome,
+    EntryObstacles { doubt, reason }: EntryObstacles,
     is_dry_run: bool,
 ) -> Result<Option<Difference>, GatewayError> {
     let row = rows[0];
@@ -359,7 +360,8 @@ async fn conclude(
     let paid = legs.map(|leg| fen(&leg.amount) - fen(&leg.refunded)).sum();
     // A till never learns of a recovery, unless that has taken back what the ledger paid too much.
     let differs = till != paid && till != paid + payment.as_ref().map_or(0, recovered_aid);
-    let is_outdated = differs && payment.as_ref().is_some_and(|payment| doubt::has_gone_on(payment, rows));
+    let is_outdated =
+        differs && payment.as_ref().is_some_and(|payment| doubt::is_undone_after_rows(payment, rows));
     let doubt = doubt.or(is_outdated.then_some(Doubt::Reversed));
 
     let hold =

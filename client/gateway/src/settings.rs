@@ -112,7 +112,7 @@ pub struct InstitutionSettings {
 
 /// An institution that may send requests, with one of its secrets.
 #[derive(Clone)]
-pub(crate) struct Member {
+pub(crate) struct ListedInstitution {
     /// None if its requests are not signed.
     pub signing: Option<Signing>,
     pub quirks: Quirks,
@@ -250,7 +250,7 @@ impl Settings {
     }
 
     /// Reads the keys of the institutions. Each institution is there once for each of its secrets.
-    pub(crate) fn members(&self) -> Result<BTreeMap<String, Vec<Member>>, CliError> {
+    pub(crate) fn members(&self) -> Result<BTreeMap<String, Vec<ListedInstitution>>, CliError> {
         let is_local = self.listen.ip().is_loopback();
         if self.institution.is_empty() && !is_local {
             return Err(invalid(tr!(
@@ -268,7 +268,7 @@ impl Settings {
 impl InstitutionSettings {
     /// Reads the secrets, and returns a member for each. `is_local` is true if the gateway listens on this
     /// machine only.
-    fn members(&self, code: &str, is_local: bool) -> Result<Vec<Member>, CliError> {
+    fn members(&self, code: &str, is_local: bool) -> Result<Vec<ListedInstitution>, CliError> {
         let section = format!("institution.{code}");
         let quirks = Quirks {
             infcode_as_text: self.infcode_as_text,
@@ -284,7 +284,7 @@ impl InstitutionSettings {
                     section
                 )));
             }
-            return Ok(vec![Member { signing: None, quirks }]);
+            return Ok(vec![ListedInstitution { signing: None, quirks }]);
         }
 
         let Some(family) = FAMILIES.into_iter().find(|family| family.name() == self.signature) else {
@@ -296,7 +296,7 @@ impl InstitutionSettings {
         let mut members = Vec::new();
         for path in self.secret_file.iter().chain(&self.old_secret_file) {
             let key = Key { id: self.key.as_deref().unwrap_or(code).to_owned(), secret: read_secret(path)? };
-            members.push(Member { signing: Some(Signing { family, key }), quirks });
+            members.push(ListedInstitution { signing: Some(Signing { family, key }), quirks });
         }
         Ok(members)
     }

@@ -103,21 +103,21 @@ impl Upstream {
 
     /// Requests `/` from the platform, and returns the status. The platform has no health endpoint, so an
     /// error page will do.
-    async fn first_page(&self) -> Result<StatusCode, Box<dyn Error + Send + Sync>> {
+    async fn root_page_status(&self) -> Result<StatusCode, Box<dyn Error + Send + Sync>> {
         let request = Request::get(format!("{}/", self.base)).body(Full::default())?;
         Ok(self.client.request(request).await?.status())
     }
 
     /// Checks that the platform answers.
     pub async fn probe(&self) -> Result<(), String> {
-        let status = self.first_page().await.map_err(|error| with_causes(&*error))?;
+        let status = self.root_page_status().await.map_err(|error| with_causes(&*error))?;
         if is_proxy_error(status) { Err(status.to_string()) } else { Ok(()) }
     }
 
     /// Tries TLS with a whole request, because with TLS 1.3 a server refuses a client only after the
     /// handshake.
     pub async fn try_handshake(&self) -> Handshake {
-        match timeout(PROBE_TIMEOUT, self.first_page()).await {
+        match timeout(PROBE_TIMEOUT, self.root_page_status()).await {
             Ok(Ok(_)) => Handshake::Works,
             Ok(Err(error)) => match program::tls::explain(&*error) {
                 Some(explanation) => Handshake::Fails(explanation),
@@ -162,7 +162,7 @@ impl Upstream {
         let mut response = match timeout_at(deadline, self.client.request(request)).await {
             Ok(Ok(response)) => response,
             Ok(Err(error)) if error.is_connect() => {
-                self.monitor.platform_failed("not_sent", &with_causes(&error));
+                self.monitor.record_platform_failure("not_sent", &with_causes(&error));
                 return Err(GatewayError::NotSent);
             }
             Ok(Err(error)) => return Err(self.no_answer(&with_causes(&error))),
@@ -176,9 +176,9 @@ impl Upstream {
         }
         let answer = Answer::receive(response, deadline, charset, &self.budget).await;
         let mut answer = answer.map_err(|why| self.no_answer(&why))?;
-        self.monitor.platform_answered(started.elapsed());
+        self.monitor.record_platform_latency(started.elapsed());
         if answer.status.is_server_error() {
-            self.monitor.platform_failed("status", answer.status.as_str());
+            self.monitor.record_platform_failure("status", answer.status.as_str());
         }
 
         let host = parts.headers.get(header::HOST).and_then(|host| host.to_str().ok());
@@ -200,12 +200,12 @@ impl Upstream {
             "{} to an address outside of upstream: set upstream to the platform's new address",
             answer.status
         );
-        self.monitor.platform_failed("status", &why);
-        Err(if answer.is_moved() { GatewayError::NotSent } else { GatewayError::Unknown })
+        self.monitor.record_platform_failure("status", &why);
+        Err(if answer.is_retry_redirect() { GatewayError::NotSent } else { GatewayError::Unknown })
     }
 
     fn no_answer(&self, why: &str) -> GatewayError {
-        self.monitor.platform_failed("no_answer", why);
+        self.monitor.record_platform_failure("no_answer", why);
         GatewayError::Unknown
     }
 }

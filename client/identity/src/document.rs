@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 use time::{Date, Month};
 
 /// The type of the resident's identity card (`psn_cert_type`).
-const IDENTITY_CARD: &str = "01";
+const IDENTITY_CARD_TYPE: &str = "01";
 /// The names of that type. It is also the default.
 const IDENTITY_CARD_NAMES: [&str; 4] = ["", "居民身份证", "身份证", "居民身份证(户口簿)"];
 /// The length of the platform's longest types, such as 990201 for a birth certificate.
@@ -100,7 +100,7 @@ impl IdentityDocument {
 
         let oddity = if !is_digits(&kind) {
             Some(DocumentFault::TypeLetters)
-        } else if kind == IDENTITY_CARD && !number.starts_with(MADE_UP_PREFIX) {
+        } else if kind == IDENTITY_CARD_TYPE && !number.starts_with(MADE_UP_PREFIX) {
             check_card(&number).err()
         } else {
             None
@@ -128,7 +128,7 @@ impl IdentityDocument {
 
     /// True for the type of the resident's identity card.
     pub fn is_identity_card(&self) -> bool {
-        self.kind == IDENTITY_CARD
+        self.kind == IDENTITY_CARD_TYPE
     }
 }
 
@@ -157,7 +157,7 @@ fn is_digits(text: &str) -> bool {
 fn parse_type(text: &str) -> Result<String, DocumentFault> {
     let text = strip_and_normalise(text);
     if IDENTITY_CARD_NAMES.contains(&text.as_str()) {
-        Ok(IDENTITY_CARD.to_owned())
+        Ok(IDENTITY_CARD_TYPE.to_owned())
     } else if is_digits(&text) && text.len() == 1 {
         // Spreadsheets and JSON turn 01 into 1.
         Ok(format!("0{text}"))
@@ -171,7 +171,7 @@ fn parse_type(text: &str) -> Result<String, DocumentFault> {
 /// Refuses a number that is missing, masked or corrupted, because it would not identify one person.
 fn check_legible(kind: &str, number: &str) -> Result<(), DocumentFault> {
     let is_made_up = number.starts_with(MADE_UP_PREFIX);
-    let is_crossed_out = kind == IDENTITY_CARD && !is_made_up && number.contains("XXX");
+    let is_crossed_out = kind == IDENTITY_CARD_TYPE && !is_made_up && number.contains("XXX");
     if number.contains(MASK_CHARS) || is_crossed_out {
         Err(DocumentFault::Masked)
     } else if number.contains(STRAY_CHARS) {

@@ -34,7 +34,7 @@ impl Export<'_> {
         let refusal = if !only_adds && !self.may_be_late() && self.has_newer_export().await? {
             Some(Reason::EffectiveInPast)
         } else {
-            self.refusal_of(self.own_report()?).await?
+            self.refusal_of(self.export_report_call()?).await?
         };
         let path = self.file.path.display();
         match refusal {
@@ -73,7 +73,7 @@ impl Export<'_> {
             }
             _ => true,
         };
-        if self.is_remainder() {
+        if self.is_rejects_or_conflicts() {
             return Ok(None);
         } else if rejected * 2 > rows {
             return Ok(Some(tr!("{rejected} of {rows} rows were rejected", rejected, rows)));
@@ -82,7 +82,7 @@ impl Export<'_> {
         } else if !self.is_tracked() {
             return Ok(None);
         }
-        match self.agency.submit(vec![(0, self.own_report()?)]).await?.pop() {
+        match self.agency.submit(vec![(0, self.export_report_call()?)]).await?.pop() {
             // An outdated file has undone nothing, and the ledger keeps the time of the newer one.
             Some((_, Err(refused)))
                 if !matches!(refused.reason, Reason::EffectiveInPast | Reason::ExportReplaced) =>
@@ -94,7 +94,7 @@ impl Export<'_> {
     }
 
     fn is_tracked(&self) -> bool {
-        self.agency.has_level(if self.table == ExportTable::Persons {
+        self.agency.has_rule_level(if self.table == ExportTable::Persons {
             level::EXPORT_REPORTS
         } else {
             level::EXPORT_TABLES
@@ -103,7 +103,7 @@ impl Export<'_> {
 
     /// True for a *remainder*: a file of rejected rows or of conflicts. It holds only some rows of an earlier
     /// export.
-    fn is_remainder(&self) -> bool {
+    fn is_rejects_or_conflicts(&self) -> bool {
         self.file.header().first_of(&["reject_reason", "accept"]).is_some()
     }
 
@@ -112,7 +112,7 @@ impl Export<'_> {
     /// newer export.
     fn may_be_late(&self) -> bool {
         let is_daily = matches!(self.table, ExportTable::Persons | ExportTable::Institutions);
-        self.file.header().has("accept") || self.is_remainder() && !is_daily
+        self.file.header().has("accept") || self.is_rejects_or_conflicts() && !is_daily
     }
 
     /// True if an export newer than all parts of this one has been loaded. The ledger tolerates reports that
@@ -120,7 +120,7 @@ impl Export<'_> {
     async fn has_newer_export(&self) -> Result<bool, CliError> {
         let spread = if self.file.header().has("exported_at") { Duration::ZERO } else { MAX_PARTS_INTERVAL };
         let earlier = self.file.exported_at() + spread - Duration::from_millis(MAX_EXPORT_AGE_MS);
-        Ok(self.refusal_of(self.report_of(earlier, None)).await? == Some(Reason::EffectiveInPast))
+        Ok(self.refusal_of(self.export_report_call_at(earlier, None)).await? == Some(Reason::EffectiveInPast))
     }
 
     async fn refusal_of(&self, report: Call) -> Result<Option<Reason>, CliError> {
@@ -130,18 +130,18 @@ impl Export<'_> {
         })
     }
 
-    fn own_report(&self) -> Result<Call, CliError> {
+    fn export_report_call(&self) -> Result<Call, CliError> {
         // Only non-empty files of persons get a digest. Other tables can return to earlier contents, as when
         // a suspension ends.
         let has_digest = self.table == ExportTable::Persons
-            && self.agency.has_level(level::EXPORT_DIGESTS)
+            && self.agency.has_rule_level(level::EXPORT_DIGESTS)
             && self.file.count() > 0;
         let digest =
             if has_digest { Some(self.file.hash()?.to_hex()[..DIGEST_DIGITS].to_owned()) } else { None };
-        Ok(self.report_of(self.file.exported_at(), digest))
+        Ok(self.export_report_call_at(self.file.exported_at(), digest))
     }
 
-    fn report_of(&self, time: SystemTime, digest: Option<String>) -> Call {
+    fn export_report_call_at(&self, time: SystemTime, digest: Option<String>) -> Call {
         let written_at = Some(time.max(SystemTime::UNIX_EPOCH).into());
         Call::ReportExport(ReportExport { written_at, digest, table: self.table.into(), failed: false })
     }

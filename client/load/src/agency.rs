@@ -6,7 +6,7 @@ use client::v1::event::Kind;
 use client::v1::transaction::Call;
 use client::{Client, Consistency, Error, Outcome, Prepared, Read, Refused, RequestId, Success, v1};
 use futures::{StreamExt, TryStreamExt, stream};
-use ledger::rules::insurer::Present;
+use ledger::rules::insurer::CurrentInsurance;
 use ledger::{Day, Stamp};
 use program::i18n::{hint, reason};
 use program::{CliError, Exit};
@@ -29,29 +29,30 @@ pub(crate) const MAX_PERSONS_PER_SEARCH: usize = 1_000;
 
 /// A person's enrolment, as any agency may see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Presence {
+pub(crate) enum EnrolmentState {
     NotEnrolled,
-    InForce(Option<Present>),
+    InForce(Option<CurrentInsurance>),
     /// The insurance is stopped or terminated, or the person has died.
-    NotInForce(Option<Present>),
+    NotInForce(Option<CurrentInsurance>),
 }
 
-impl Presence {
-    fn of(found: &v1::Enrolled, gaps_end: bool) -> Presence {
+impl EnrolmentState {
+    fn of(found: &v1::Enrolled, gaps_end: bool) -> EnrolmentState {
         let bridges_gap = if gaps_end { found.kept_until.is_some() } else { found.is_donor };
-        let present = wire::insurance_from_proto(found.insurance, found.status)
-            .map(|(insurance, status)| Present { insurance, status, is_donor: found.is_donor, bridges_gap });
-        if found.in_force { Presence::InForce(present) } else { Presence::NotInForce(present) }
+        let present = wire::insurance_from_proto(found.insurance, found.status).map(|(insurance, status)| {
+            CurrentInsurance { insurance, status, is_donor: found.is_donor, bridges_gap }
+        });
+        if found.in_force { EnrolmentState::InForce(present) } else { EnrolmentState::NotInForce(present) }
     }
 
     pub fn is_enrolled(self) -> bool {
-        matches!(self, Presence::InForce(_) | Presence::NotInForce(_))
+        matches!(self, EnrolmentState::InForce(_) | EnrolmentState::NotInForce(_))
     }
 
-    pub fn insurance(self) -> Option<Present> {
+    pub fn insurance(self) -> Option<CurrentInsurance> {
         match self {
-            Presence::InForce(present) | Presence::NotInForce(present) => present,
-            Presence::NotEnrolled => None,
+            EnrolmentState::InForce(present) | EnrolmentState::NotInForce(present) => present,
+            EnrolmentState::NotEnrolled => None,
         }
     }
 }
@@ -149,7 +150,7 @@ impl Agency {
     }
 
     /// True if the rules of a level are in force.
-    pub(crate) fn has_level(&self, level: u16) -> bool {
+    pub(crate) fn has_rule_level(&self, level: u16) -> bool {
         self.rule_level >= level.into()
     }
 
@@ -196,25 +197,26 @@ impl Agency {
     }
 
     /// False if the person is certainly not among those of [`Agency::load_known_persons`].
-    pub(crate) fn may_know(&self, person: Uuid) -> bool {
+    pub(crate) fn may_be_known_person(&self, person: Uuid) -> bool {
         self.known_persons.as_ref().is_none_or(|filter| filter.may_contain(person))
     }
 
     /// A person. None if the ledger has none that this agency may see.
     pub(crate) async fn person(&self, person: Uuid) -> Result<Option<v1::Person>, CliError> {
-        optional(self.reader().person(person).await)
+        none_if_not_found(self.reader().person(person).await)
     }
 
     /// The presence of each of these persons, in their order.
-    pub(crate) async fn presence(&self, persons: &[Uuid]) -> Result<Vec<Presence>, CliError> {
-        let gaps_end = self.has_level(ledger::level::GAPS_KEEP_RELATIONS);
+    pub(crate) async fn enrolment_states(&self, persons: &[Uuid]) -> Result<Vec<EnrolmentState>, CliError> {
+        let gaps_end = self.has_rule_level(ledger::level::GAPS_KEEP_RELATIONS);
         let mut presence = Vec::with_capacity(persons.len());
         for persons in persons.chunks(MAX_PERSONS_PER_SEARCH) {
             let ids: Vec<String> = persons.iter().map(Uuid::to_string).collect();
             let enrolled = self.reader().find_enrolled(ids.clone()).await?.value;
-            let found: HashMap<&String, Presence> =
-                enrolled.iter().map(|found| (&found.person, Presence::of(found, gaps_end))).collect();
-            presence.extend(ids.iter().map(|id| found.get(id).copied().unwrap_or(Presence::NotEnrolled)));
+            let found: HashMap<&String, EnrolmentState> =
+                enrolled.iter().map(|found| (&found.person, EnrolmentState::of(found, gaps_end))).collect();
+            presence
+                .extend(ids.iter().map(|id| found.get(id).copied().unwrap_or(EnrolmentState::NotEnrolled)));
         }
         Ok(presence)
     }
@@ -226,7 +228,7 @@ impl Agency {
 
     /// The booking that has a reference in an area.
     pub(crate) async fn booking(&self, area: &str, reference: &str) -> Result<Option<v1::Booking>, CliError> {
-        optional(self.reader().booking(area, reference).await)
+        none_if_not_found(self.reader().booking(area, reference).await)
     }
 
     /// The outcome that a call would have now.
@@ -281,7 +283,7 @@ impl Agency {
     /// Filters `ids` of persons and relations down to those for which this agency has loaded nothing after
     /// log `index`. It reads the journal, which still has this after the ledger has forgotten the request
     /// ids.
-    pub(crate) async fn unchanged_since(
+    pub(crate) async fn ids_not_loaded_since(
         &self,
         index: u64,
         mut ids: HashSet<String>,
@@ -363,7 +365,7 @@ impl BloomFilter {
 }
 
 /// The record that a query has found, or none if there is no such record.
-pub fn optional<T>(result: Result<Read<T>, Error>) -> Result<Option<T>, CliError> {
+pub fn none_if_not_found<T>(result: Result<Read<T>, Error>) -> Result<Option<T>, CliError> {
     match result {
         Ok(read) => Ok(Some(read.value)),
         Err(Error::Absent { .. }) => Ok(None),

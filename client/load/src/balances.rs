@@ -105,7 +105,7 @@ impl BalanceRow {
     /// Returns a verdict if the row must not be sent. The ledger is asked only if the account may have
     /// credits.
     async fn precheck_verdict(&self, agency: &Agency) -> Result<Option<Verdict>, CliError> {
-        if agency.may_know(self.person) {
+        if agency.may_be_known_person(self.person) {
             self.verdict_from_ledger(agency).await
         } else {
             Ok(self.verdict_without_credits())

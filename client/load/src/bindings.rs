@@ -1,6 +1,6 @@
 //! A row of bindings: a relation, and then its quota if it has one.
 
-use crate::agency::{Agency, describe_refusal, optional, run_concurrently};
+use crate::agency::{Agency, describe_refusal, none_if_not_found, run_concurrently};
 use crate::kinds::{self, BENEFICIARY, DONOR};
 use crate::row::{LoadRow, ReadRow, Verdict};
 use crate::table::Rows;
@@ -34,7 +34,7 @@ const KINSHIPS: &[(Kinship, &[&str])] = &[
 ];
 
 /// The reference prefix of a quota that the bridge has yet to freeze.
-const UNFROZEN_PREFIX: &str = "opening/";
+const UNFROZEN_REFERENCE_PREFIX: &str = "opening/";
 
 /// A relation that exists in the province's book, with its unused quota.
 pub struct BindingRow {
@@ -80,8 +80,8 @@ impl ReadRow for BindingRow {
             let expected = tr!("a text of 1 to 64 letters, digits and -_./: that is no identity number");
             return Err(rows.invalid_cell_error("freeze", &expected));
         }
-        if freeze.starts_with(UNFROZEN_PREFIX) {
-            let expected = tr!("a text that does not begin with {}", UNFROZEN_PREFIX);
+        if freeze.starts_with(UNFROZEN_REFERENCE_PREFIX) {
+            let expected = tr!("a text that does not begin with {}", UNFROZEN_REFERENCE_PREFIX);
             return Err(rows.invalid_cell_error("freeze", &expected));
         }
         Ok(BindingRow { donor, beneficiary, kinship, since, direct: direct.then_some(limits), quota, freeze })
@@ -89,7 +89,7 @@ impl ReadRow for BindingRow {
 }
 
 /// The row index for a call whose answer is ignored.
-const NO_ROW: usize = usize::MAX;
+const NO_ROW_INDEX: usize = usize::MAX;
 
 impl LoadRow for BindingRow {
     const NAME: &str = "bindings";
@@ -127,7 +127,8 @@ impl LoadRow for BindingRow {
         for (index, imported) in run_concurrently(relations).await? {
             match imported {
                 Ok(imported) if rows[index].quota > 0 => {
-                    fundings.extend(rows[index].mark(agency, &imported).await?.map(|mark| (NO_ROW, mark)));
+                    fundings
+                        .extend(rows[index].mark(agency, &imported).await?.map(|mark| (NO_ROW_INDEX, mark)));
                     fundings.push((index, rows[index].funding(agency, &imported.relation)));
                     funded_relations.push(imported.relation);
                 }
@@ -144,7 +145,7 @@ impl LoadRow for BindingRow {
             .submit(fundings)
             .await?
             .into_iter()
-            .filter(|(row, _)| *row != NO_ROW)
+            .filter(|(row, _)| *row != NO_ROW_INDEX)
             .zip(funded_relations);
         let quota_verdicts = answers.map(|((index, answer), relation)| async move {
             let verdict = match answer {
@@ -221,7 +222,7 @@ impl BindingRow {
     async fn mark(&self, agency: &Agency, imported: &ImportedRelation) -> Result<Option<Call>, CliError> {
         let is_needed = agency.is_externally_held
             && self.freeze.is_empty()
-            && agency.has_level(ledger::level::STAFF_DO_NOT_FUND)
+            && agency.has_rule_level(ledger::level::STAFF_DO_NOT_FUND)
             && (imported.is_new
                 || agency.forecast(self.funding(agency, &imported.relation)).await?.done().is_ok());
         Ok(is_needed
@@ -245,8 +246,11 @@ impl BindingRow {
             return Call::ImportQuota(v1::ImportQuota { relation, amount });
         }
         // Without a freeze, the reference is derived from the relation, so that no quota is funded twice.
-        let reference =
-            if self.freeze.is_empty() { format!("{UNFROZEN_PREFIX}{relation}") } else { self.freeze.clone() };
+        let reference = if self.freeze.is_empty() {
+            format!("{UNFROZEN_REFERENCE_PREFIX}{relation}")
+        } else {
+            self.freeze.clone()
+        };
         Call::FundQuota(v1::FundQuota { relation, amount, reference, expiry: None, imported: true })
     }
 
@@ -259,7 +263,7 @@ impl BindingRow {
     ) -> Result<Result<ImportedRelation, String>, CliError> {
         let existing = match (refused.reason, refused.hint.as_ref().and_then(|hint| hint.kind.as_ref())) {
             (Reason::RelationExists, Some(hint::Kind::Earlier(earlier))) if !earlier.ids.is_empty() => {
-                optional(agency.reader().relation(&earlier.ids[0]).await)?
+                none_if_not_found(agency.reader().relation(&earlier.ids[0]).await)?
             }
             (Reason::NotPermitted, _) => {
                 let scope = &agency.scope.code;

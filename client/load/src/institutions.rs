@@ -1,9 +1,9 @@
 //! A row of institutions: a hospital or a pharmacy with its area, and whether it takes payments.
 
-use crate::agency::{Agency, describe_refusal, optional, run_concurrently};
-use crate::kinds::{self, INSTITUTION_AREAS};
+use crate::agency::{Agency, describe_refusal, none_if_not_found, run_concurrently};
+use crate::kinds::{self, INSTITUTION_AREA_COLUMN_NAMES};
 use crate::row::{LoadRow, ReadRow, Verdict};
-use crate::stops::Stops;
+use crate::stops::StopLimitCheck;
 use crate::table::{Rows, Table};
 use crate::update::read_area;
 use client::v1::transaction::Call;
@@ -15,7 +15,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
 /// The words for an institution that takes payments, and for one that does not.
-const STATUSES: &[(bool, &[&str])] = &[
+const STATUS_WORDS: &[(bool, &[&str])] = &[
     (true, &["1", "normal", "正常", "有效", "生效", "启用"]),
     (false, &["0", "stopped", "暂停", "中止", "停用", "无效", "terminated", "终止", "解除", "注销"]),
 ];
@@ -24,10 +24,10 @@ const MUNICIPALITIES: [u64; 4] = [11, 12, 31, 50];
 
 /// An export older than this may be yesterday's, and so may not change an institution that the ledger already
 /// has.
-const MAX_AGE: Duration = Duration::from_hours(20);
+const MAX_EXPORT_AGE: Duration = Duration::from_hours(20);
 
 /// By default, a file may stop one in so many of the institutions that take payments.
-const INSTITUTIONS_PER_STOP: u64 = 100;
+const INSTITUTIONS_PER_ALLOWED_STOP: u64 = 100;
 const MAX_LISTED_LINES: usize = 20;
 
 /// A designated institution.
@@ -49,12 +49,13 @@ impl ReadRow for InstitutionRow {
             || tr!("H or P and eleven digits, such as H41010000001"),
             |text| Some(wire::institution_from_proto("", &text.to_uppercase()).ok()?.as_str().to_owned()),
         )?;
-        let place = read_area(rows, rows.first_of(INSTITUTION_AREAS).unwrap_or("area"))?;
-        let status = rows.has("status").then(|| rows.word("status", || tr!("normal or stopped"), STATUSES));
+        let place = read_area(rows, rows.first_of(INSTITUTION_AREA_COLUMN_NAMES).unwrap_or("area"))?;
+        let status =
+            rows.has("status").then(|| rows.word("status", || tr!("normal or stopped"), STATUS_WORDS));
         let is_open = if rows.is_void()? { Some(false) } else { status.transpose()? };
         let is_open = is_open.or(rows.has("vali_flag").then_some(true));
         let age = rows.exported_at()?.unwrap_or(rows.table().exported_at()).elapsed().ok();
-        Ok(InstitutionRow { code, place, is_open, is_outdated: age > Some(MAX_AGE) })
+        Ok(InstitutionRow { code, place, is_open, is_outdated: age > Some(MAX_EXPORT_AGE) })
     }
 }
 
@@ -65,7 +66,7 @@ impl LoadRow for InstitutionRow {
 
     async fn prepare(agency: &mut Agency, table: &Table) -> Result<(), CliError> {
         if agency.scope.is_province() {
-            return check_stops(agency, table).await;
+            return check_stop_limit(agency, table).await;
         }
         Err(CliError::usage(tr!("institutions are registered by their province; nothing was sent"))
             .next(tr!("use the certificate loader/{}", agency.scope.province())))
@@ -75,7 +76,8 @@ impl LoadRow for InstitutionRow {
         let places: BTreeSet<&str> = rows.iter().map(|row| row.place.as_str()).collect();
         let areas = run_concurrently(places.iter().map(|place| area_of(agency, place))).await?;
         let areas: BTreeMap<&str, Option<v1::Area>> = places.into_iter().zip(areas).collect();
-        let lookups = rows.iter().map(async |row| optional(agency.reader().institution(&row.code).await));
+        let lookups =
+            rows.iter().map(async |row| none_if_not_found(agency.reader().institution(&row.code).await));
         let known = run_concurrently(lookups).await?;
 
         let mut verdicts = vec![Verdict::Loaded; rows.len()];
@@ -128,7 +130,7 @@ impl InstitutionRow {
             if self.is_outdated {
                 return Break(Verdict::Rejected(tr!(
                     "it differs from the ledger, and this export is more than {} hours old: load a new one",
-                    MAX_AGE.as_secs() / 3_600
+                    MAX_EXPORT_AGE.as_secs() / 3_600
                 )));
             }
             // Reopening it would cancel the succession.
@@ -153,7 +155,7 @@ impl InstitutionRow {
 }
 
 /// Fails if a file would stop more institutions than is plausible, or than was confirmed.
-async fn check_stops(agency: &Agency, table: &Table) -> Result<(), CliError> {
+async fn check_stop_limit(agency: &Agency, table: &Table) -> Result<(), CliError> {
     let known = agency.reader().institutions(agency.scope.province()).all().await?;
     let open: BTreeSet<String> =
         known.into_iter().filter(|known| known.wallet_open).map(|known| known.institution).collect();
@@ -178,7 +180,7 @@ async fn check_stops(agency: &Agency, table: &Table) -> Result<(), CliError> {
             first
         )
     };
-    let stops = Stops { count, one_in: INSTITUTIONS_PER_STOP, confirmed: agency.max_ended };
+    let stops = StopLimitCheck { count, one_in: INSTITUTIONS_PER_ALLOWED_STOP, confirmed: agency.max_ended };
     stops.check(table, async { Ok(open.len() as u64) }, explain).await
 }
 
@@ -187,7 +189,7 @@ async fn area_of(agency: &Agency, place: &str) -> Result<Option<v1::Area>, CliEr
     let province = place[..2].parse().ok().filter(|code| MUNICIPALITIES.contains(code));
     let municipality = province.and_then(proto::provinces::province).map(|province| province.area);
     for code in [place, &format!("{}00", &place[..4])].into_iter().chain(municipality) {
-        if let Some(area) = optional(agency.reader().area(code).await)? {
+        if let Some(area) = none_if_not_found(agency.reader().area(code).await)? {
             return Ok(Some(area));
         }
     }

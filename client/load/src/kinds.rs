@@ -37,9 +37,9 @@ kinds! {
     /// The opening balances of accounts.
     BALANCES = Kind {
         columns: &[
-            CERTNO,
-            CERT_TYPE,
-            PERSON_ID,
+            DOCUMENT_NUMBER_COLUMN,
+            DOCUMENT_TYPE_COLUMN,
+            PERSON_ID_COLUMN,
             Column::new("balance", Money, &["余额", "账户余额", "个人账户余额", "个账余额", "期初余额", "balc", "金额", "amount"])
                 .with_clues(&["余额", "balance", "balc"]),
         ],
@@ -77,23 +77,23 @@ kinds! {
     INSTITUTIONS = Kind {
         reads_void_rows: true,
         columns: &[
-            Column { en: "institution", ..INSTITUTION },
-            AREA,
+            Column { en: "institution", ..INSTITUTION_COLUMN },
+            AREA_COLUMN,
             Column::new("fix_blng_admdvs", Words, &["定点归属医保区划", "所属医保区划"]),
-            DISTRICT,
-            STATUS,
+            DISTRICT_COLUMN,
+            STATUS_COLUMN,
         ],
         key: &[&["institution"]],
-        required: &[INSTITUTION_AREAS],
+        required: &[INSTITUTION_AREA_COLUMN_NAMES],
         ..Kind::PLAIN
     };
     /// A province's own accounts, for `accounts compare`. A second row of a person is a difference.
     BOOK = Kind {
         has_several_rows: true,
         columns: &[
-            CERTNO,
-            CERT_TYPE,
-            PERSON_ID,
+            DOCUMENT_NUMBER_COLUMN,
+            DOCUMENT_TYPE_COLUMN,
+            PERSON_ID_COLUMN,
             Column::new("amount", Money, &["金额"]),
             Column::new("balance", Money, &["余额", "账户余额", "个人账户余额", "个账余额", "期初余额", "balc"]),
             Column::new("frozen", Money, &["冻结金额", "冻结余额"]).with_clues(&["冻结金额", "冻结余额", "冻结额", "frozen_am"]),
@@ -107,7 +107,7 @@ kinds! {
     DOCUMENTS = Kind {
         has_several_rows: true,
         reads_void_rows: true,
-        columns: &[CERTNO, CERT_TYPE],
+        columns: &[DOCUMENT_NUMBER_COLUMN, DOCUMENT_TYPE_COLUMN],
         key: &[&[PERSON.number]],
         ..Kind::PLAIN
     };
@@ -117,16 +117,16 @@ kinds! {
         has_several_rows: true,
         reads_void_rows: true,
         columns: &[
-            SETTLEMENT,
-            ORIGINAL,
-            MESSAGE,
-            INSTITUTION,
-            AID,
-            FAMILY_AID,
-            REFUND_FLAG,
-            CERTNO,
-            CERT_TYPE,
-            PERSON_NUMBER,
+            SETTLEMENT_ID_COLUMN,
+            ORIGINAL_SETTLEMENT_COLUMN,
+            MESSAGE_ID_COLUMN,
+            INSTITUTION_COLUMN,
+            AID_COLUMN,
+            FAMILY_AID_COLUMN,
+            REFUND_FLAG_COLUMN,
+            DOCUMENT_NUMBER_COLUMN,
+            DOCUMENT_TYPE_COLUMN,
+            PERSON_NUMBER_COLUMN,
             Column::new("insutype", Id, &["险种类型", "险种"]),
             Column::new("clr_type", Id, &["清算类别"]),
             Column::new("clr_optins", Id, &["清算经办机构"]),
@@ -145,20 +145,20 @@ kinds! {
     SETTLEMENTS = Kind {
         has_several_rows: true,
         columns: &[
-            SETTLEMENT,
-            MESSAGE,
+            SETTLEMENT_ID_COLUMN,
+            MESSAGE_ID_COLUMN,
             Column::new("msgid", Id, &["发送方报文ID", "报文ID", "交易流水号"]),
             Column::new("reference", Id, &["机构流水号", "流水号"]),
             Column::new("bill", Id, &["单据号", "账单号"]),
-            ORIGINAL,
-            INSTITUTION,
+            ORIGINAL_SETTLEMENT_COLUMN,
+            INSTITUTION_COLUMN,
             Column::new("psn_part_amt", Money, &["个人负担总金额", "个人负担金额", "个人负担"]),
             Column::new("acct_pay", Money, &["个人账户支出", "个人账户支付", "个人账户支付金额"]),
-            AID,
+            AID_COLUMN,
             Column::new("psn_cash_pay", Money, &["个人现金支出", "个人现金支付", "现金支付", "现金支付金额"]),
             Column::new("medfee_sumamt", Money, &["医疗费总额"]),
-            FAMILY_AID,
-            REFUND_FLAG,
+            FAMILY_AID_COLUMN,
+            REFUND_FLAG_COLUMN,
         ],
         key: &[&["setl_id", "medins_setl_id", "msgid", "reference", "bill"]],
         required: &[&["psn_part_amt"], &["acct_pay"], &["acct_mulaid_pay"], &["psn_cash_pay"]],
@@ -169,8 +169,8 @@ kinds! {
     /// The bills of the test patients, for `platform check`.
     PLATFORM_BILLS = Kind {
         columns: &[
-            SETTLEMENT,
-            CERTNO,
+            SETTLEMENT_ID_COLUMN,
+            DOCUMENT_NUMBER_COLUMN,
             Column::new("aid", Money, &[]).with_clues(&["aid_", "_aid"]),
             Column::new("share", Money, &[]),
             Column::new("unsent", Words, &[]),
@@ -182,7 +182,7 @@ kinds! {
 }
 
 /// The columns that a table of any kind may have. The last two come with rejected rows.
-pub const COMMON: &[Column] = &[
+pub const COMMON_COLUMNS: &[Column] = &[
     Column::new("vali_flag", Words, &["有效标志"]).with_clues(&["有效标", "是否有效", "作废", "vali_"]),
     Column::new("exported_at", Day, &["导出时间", "原导出时间"]),
     Column::new("source_line", Words, &["原行号"]),
@@ -202,11 +202,12 @@ pub const DONOR: PersonColumns =
     PersonColumns { number: "donor_certno", kind: "donor_cert_type", id: "donor" };
 pub const BENEFICIARY: PersonColumns =
     PersonColumns { number: "beneficiary_certno", kind: "beneficiary_cert_type", id: "beneficiary" };
-pub const FORMER: PersonColumns = PersonColumns { number: "former_certno", kind: "former_cert_type", id: "" };
+pub const FORMER_DOCUMENT_COLUMNS: PersonColumns =
+    PersonColumns { number: "former_certno", kind: "former_cert_type", id: "" };
 
 /// The columns with the area of a person or of an institution. The last ones often have a district.
 pub const AREAS: &[&str] = &["area", "poolarea_no", "insuplc_admdvs"];
-pub const INSTITUTION_AREAS: &[&str] = &["area", "fix_blng_admdvs", "insuplc_admdvs"];
+pub const INSTITUTION_AREA_COLUMN_NAMES: &[&str] = &["area", "fix_blng_admdvs", "insuplc_admdvs"];
 
 /// The words for an insurance that has ended for good.
 pub const TERMINATED: &[&str] = &["4", "terminated", "终止", "终止参保"];
@@ -233,40 +234,42 @@ pub const SUPPLEMENTARY_INSURANCES: &[&str] = &[
 ];
 
 const PERSON_DATA_COLUMNS: &[Column] = &[
-    CERTNO,
-    CERT_TYPE,
-    PERSON_ID,
+    DOCUMENT_NUMBER_COLUMN,
+    DOCUMENT_TYPE_COLUMN,
+    PERSON_ID_COLUMN,
     Column::new("insurance", Words, &["险种", "险种类型", "险种代码", "参保险种", "insutype"]),
-    AREA,
+    AREA_COLUMN,
     Column::new("poolarea_no", Words, &["统筹区编号"]),
-    DISTRICT,
-    STATUS,
+    DISTRICT_COLUMN,
+    STATUS_COLUMN,
     Column::new("retired", Words, &["是否退休", "退休", "退休标志"]),
     Column::new("psn_type", Words, &["人员类别", "人员类型"]),
     Column::new("died_on", Day, &["死亡日期", "死亡时间", "death_date"])
         .with_clues(&["死亡", "去世", "身故", "death", "died", "deceased"]),
-    Column::new(FORMER.number, Document, &["原证件号码", "曾用证件号码"]).with_clues(&[
+    Column::new(FORMER_DOCUMENT_COLUMNS.number, Document, &["原证件号码", "曾用证件号码"]).with_clues(&[
         "原证件号",
         "旧证件号",
         "old_certno",
     ]),
-    Column::new(FORMER.kind, Words, &["原证件类型", "曾用证件类型"]),
+    Column::new(FORMER_DOCUMENT_COLUMNS.kind, Words, &["原证件类型", "曾用证件类型"]),
     Column::new("accept", Words, &["采纳"]),
 ];
 
-const CERTNO: Column = Column::new(PERSON.number, Document, &["证件号码", "certificate number", "id number"]);
-const CERT_TYPE: Column =
+const DOCUMENT_NUMBER_COLUMN: Column =
+    Column::new(PERSON.number, Document, &["证件号码", "certificate number", "id number"]);
+const DOCUMENT_TYPE_COLUMN: Column =
     Column::new(PERSON.kind, Words, &["证件类型", "证件类别", "psn_cert_type", "certificate type"]);
-const PERSON_ID: Column = Column::new(PERSON.id, Id, &["参保人ID", "人员ID", "person id"]);
+const PERSON_ID_COLUMN: Column = Column::new(PERSON.id, Id, &["参保人ID", "人员ID", "person id"]);
 /// The platform's own number for a person.
-pub const PERSON_NUMBER: Column = Column::new("psn_no", Id, &["人员编号", "个人编号"]);
-const AREA: Column = Column::new("area", Words, &["统筹区", "统筹区代码", "统筹区编码"]);
-const DISTRICT: Column =
+pub const PERSON_NUMBER_COLUMN: Column = Column::new("psn_no", Id, &["人员编号", "个人编号"]);
+const AREA_COLUMN: Column = Column::new("area", Words, &["统筹区", "统筹区代码", "统筹区编码"]);
+const DISTRICT_COLUMN: Column =
     Column::new("insuplc_admdvs", Words, &["参保地", "参保地医保区划", "医保区划", "insu_admdvs"]);
-const STATUS: Column = Column::new("status", Words, &["状态", "参保状态", "人员参保状态", "psn_insu_stas"])
-    .with_clues(&["状态", "情况", "status", "stas", "aac008"]);
+const STATUS_COLUMN: Column =
+    Column::new("status", Words, &["状态", "参保状态", "人员参保状态", "psn_insu_stas"])
+        .with_clues(&["状态", "情况", "status", "stas", "aac008"]);
 
-const INSTITUTION: Column = Column::new(
+const INSTITUTION_COLUMN: Column = Column::new(
     "fixmedins_code",
     Id,
     &[
@@ -281,16 +284,18 @@ const INSTITUTION: Column = Column::new(
         "fixmedins_code",
     ],
 );
-const SETTLEMENT: Column = Column::new("setl_id", Id, &["结算ID", "结算编号", "结算号", "结算流水号"]);
-const ORIGINAL: Column = Column::new("init_setl_id", Id, &["原结算ID", "原结算编号", "原结算号"]);
-const MESSAGE: Column = Column::new("medins_setl_id", Id, &["医药机构结算ID", "机构结算ID"]);
-const AID: Column = Column::new(
+const SETTLEMENT_ID_COLUMN: Column =
+    Column::new("setl_id", Id, &["结算ID", "结算编号", "结算号", "结算流水号"]);
+const ORIGINAL_SETTLEMENT_COLUMN: Column =
+    Column::new("init_setl_id", Id, &["原结算ID", "原结算编号", "原结算号"]);
+const MESSAGE_ID_COLUMN: Column = Column::new("medins_setl_id", Id, &["医药机构结算ID", "机构结算ID"]);
+const AID_COLUMN: Column = Column::new(
     "acct_mulaid_pay",
     Money,
     &["个人账户共济支付金额", "账户共济支付金额", "共济支付", "共济支付金额"],
 )
 .with_clues(&["共济支付", "共济金额", "mulaid_pay", "mulaid_am"]);
-const FAMILY_AID: Column =
+const FAMILY_AID_COLUMN: Column =
     Column::new("family_aid_pay", Money, &["家庭共济支付金额", "家庭共济支付", "平台共济支付金额"]);
-const REFUND_FLAG: Column = Column::new("refd_setl_flag", Words, &["退费结算标志", "退费标志"])
+const REFUND_FLAG_COLUMN: Column = Column::new("refd_setl_flag", Words, &["退费结算标志", "退费标志"])
     .with_clues(&["是否退费", "退费标", "refd", "refund_flag"]);

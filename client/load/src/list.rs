@@ -1,7 +1,7 @@
 //! Reads a list of identity documents: a table, or lines without headings, each with `NUMBER` or
 //! `TYPE,NUMBER`.
 
-use crate::kinds::{COMMON, DOCUMENTS, PERSON, PERSON_NUMBER};
+use crate::kinds::{COMMON_COLUMNS, DOCUMENTS, PERSON, PERSON_NUMBER_COLUMN};
 use crate::observer::Observer;
 use crate::table::rounding::{DocumentTally, parse_document};
 use crate::table::{Rows, Table, TableOptions};
@@ -9,7 +9,7 @@ use identity::{DocumentFault, IdentityDocument, OddNumbers};
 use program::CliError;
 use spreadsheet::sheet::{Column, ColumnType};
 use spreadsheet::text::{is_blank, read_to_string, to_half_width};
-use spreadsheet::{Input, has_header, read_error, sheet_names, strip_protection};
+use spreadsheet::{Input, has_header, read_error, sheet_names, strip_text_escapes};
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
@@ -39,7 +39,7 @@ pub fn for_each<E: From<CliError>>(
         return read_lines(&text, odd_numbers, observer).try_for_each(visit);
     }
 
-    let columns: Vec<Column> = carried.iter().map(|heading| carried_column(heading)).collect();
+    let columns: Vec<Column> = carried.iter().map(|heading| pass_through_column(heading)).collect();
     let options = TableOptions { key: None, odd_numbers, more_columns: columns.clone() };
     let mut rows = Table::of_input(name, input, &DOCUMENTS, options, observer)?.rows()?;
     if let Some((_, heading)) = columns.iter().zip(carried).find(|(column, _)| !rows.has(column.en)) {
@@ -56,12 +56,12 @@ pub fn for_each<E: From<CliError>>(
     Ok(())
 }
 
-fn carried_column(heading: &str) -> Column {
+fn pass_through_column(heading: &str) -> Column {
     let known = DOCUMENTS
         .columns
         .iter()
-        .chain(COMMON)
-        .chain([&PERSON_NUMBER])
+        .chain(COMMON_COLUMNS)
+        .chain([&PERSON_NUMBER_COLUMN])
         .find(|column| column.has_heading(heading));
     // A column's name must be `'static`, so the heading is leaked.
     known.copied().unwrap_or_else(|| Column::new(heading.to_owned().leak(), ColumnType::Id, &[]))
@@ -106,8 +106,8 @@ fn split_line(line: &str) -> (String, String) {
 /// A cell without the quotes of csv, and without the characters that protect it from spreadsheets.
 fn unquote(cell: &str) -> String {
     match cell.trim().strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
-        Some(quoted) => strip_protection(&quoted.replace("\"\"", "\"")).to_owned(),
-        None => strip_protection(cell).to_owned(),
+        Some(quoted) => strip_text_escapes(&quoted.replace("\"\"", "\"")).to_owned(),
+        None => strip_text_escapes(cell).to_owned(),
     }
 }
 

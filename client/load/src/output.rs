@@ -124,7 +124,7 @@ pub fn write_ids<R: ReadRow>(table: &Table, path: &Path, observer: &dyn Observer
     // The province's own number for a person is copied only if the table has it.
     let first_column = if rows.has("psn_no") { 0 } else { 1 };
 
-    let mut first_lines = first_lines::<R>(table)?.into_sorted()?;
+    let mut first_lines = first_line_per_person::<R>(table)?.into_sorted()?;
 
     let temporary = with_suffix(path, ".part");
     let unwritten = |error| write_error(&temporary, &error);
@@ -152,7 +152,7 @@ pub fn write_ids<R: ReadRow>(table: &Table, path: &Path, observer: &dyn Observer
 }
 
 /// For each person, the number of the first readable line.
-fn first_lines<R: ReadRow>(table: &Table) -> Result<ExternalSorter<u64>, CliError> {
+fn first_line_per_person<R: ReadRow>(table: &Table) -> Result<ExternalSorter<u64>, CliError> {
     let mut persons = ExternalSorter::beside(&table.path);
     let mut rows = table.rows()?;
     while rows.advance()? {

@@ -1,13 +1,13 @@
 //! A row of persons: an enrolment, and then the status if it is not normal.
 
-use crate::agency::{Agency, Presence, describe_refusal, run_concurrently};
+use crate::agency::{Agency, EnrolmentState, describe_refusal, run_concurrently};
 use crate::kinds::{self, PERSON};
 use crate::row::{LoadRow, ReadRow, Verdict};
 use crate::table::{Rows, Table};
-use crate::update::Facts;
+use crate::update::InsuranceFacts;
 use client::v1::transaction::Call;
 use client::{Insurance, InsuranceStatus as Status, Outcome, Reason, v1};
-use ledger::rules::insurer::Present;
+use ledger::rules::insurer::CurrentInsurance;
 use program::CliError;
 use spreadsheet::Kind;
 use std::time::UNIX_EPOCH;
@@ -37,7 +37,8 @@ impl ReadRow for PersonRow {
 
     fn read(rows: &Rows) -> Result<PersonRow, String> {
         let person = rows.person(PERSON)?;
-        let Facts { insurance, area, status, retired, .. } = Facts::read(rows)?.unwrap_or_default();
+        let InsuranceFacts { insurance, area, status, retired, .. } =
+            InsuranceFacts::read(rows)?.unwrap_or_default();
         if matches!(status, Status::Terminated | Status::Deceased) {
             return Err(rows.cell_error("status", &tr!("an insurance that has ended is not loaded")));
         }
@@ -55,7 +56,7 @@ impl LoadRow for PersonRow {
     const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
     async fn prepare(agency: &mut Agency, _table: &Table) -> Result<(), CliError> {
-        if agency.has_level(ledger::level::EXPORT_REPORTS) {
+        if agency.has_rule_level(ledger::level::EXPORT_REPORTS) {
             // Probe for earlier exports: the ledger refuses a report dated 1970 if it has a later one.
             let report = v1::ReportExport { written_at: Some(UNIX_EPOCH.into()), ..Default::default() };
             let outcome = agency.forecast(Call::ReportExport(report)).await?;
@@ -66,7 +67,8 @@ impl LoadRow for PersonRow {
     }
 
     async fn load(agency: &Agency, rows: &[PersonRow]) -> Result<Vec<Verdict>, CliError> {
-        let presence = agency.presence(&rows.iter().map(|row| row.person).collect::<Vec<_>>()).await?;
+        let presence =
+            agency.enrolment_states(&rows.iter().map(|row| row.person).collect::<Vec<_>>()).await?;
         let mut steps = run_concurrently(
             rows.iter().zip(presence).map(|(row, presence)| row.first_step(agency, presence)),
         )
@@ -146,11 +148,11 @@ impl PersonRow {
 
     /// The first step of the row. A person whom the ledger knows is looked up first, because another
     /// enrolment would change their insurance and end their relations.
-    async fn first_step(&self, agency: &Agency, presence: Presence) -> Result<Step, CliError> {
+    async fn first_step(&self, agency: &Agency, presence: EnrolmentState) -> Result<Step, CliError> {
         if !agency.scope.contains(&self.area) {
             return Ok(rejected(tr!("the area {} does not belong to {}", self.area, agency.scope.code)));
         }
-        if presence == Presence::NotEnrolled {
+        if presence == EnrolmentState::NotEnrolled {
             return Ok(Step::Enrol);
         }
         let is_in_force = self.status != Some(Status::Stopped);
@@ -158,8 +160,8 @@ impl PersonRow {
             agency.scope.insures(person)
                 && (is_in_force || self.matches_area_of(person) && person.insurance() == self.insurance)
         };
-        let is_between_jobs = agency.has_level(ledger::level::INSURANCE_ORDER)
-            && presence.insurance().is_some_and(Present::is_between_jobs);
+        let is_between_jobs = agency.has_rule_level(ledger::level::INSURANCE_ORDER)
+            && presence.insurance().is_some_and(CurrentInsurance::is_between_jobs);
         let step = match agency.person(self.person).await? {
             Some(person) if person.provisional && may_replace(&person) => return Ok(Step::Enrol),
             Some(person) if self.matches_area_of(&person) => self.step_for_enrolled(&person),
@@ -172,7 +174,7 @@ impl PersonRow {
             {
                 rejected(tr!("the person is between two jobs: load the row with --update"))
             }
-            _ if is_in_force && !matches!(presence, Presence::InForce(_)) => Step::Enrol,
+            _ if is_in_force && !matches!(presence, EnrolmentState::InForce(_)) => Step::Enrol,
             _ => rejected(tr!("the person is insured in another area")),
         };
         // Only an update can tell if its file is older than the last export.

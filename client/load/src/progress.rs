@@ -48,7 +48,7 @@ impl LoadHeader {
     }
 
     /// The reason why this load cannot resume an earlier one.
-    fn differs_from(&self, earlier: &LoadHeader) -> Option<String> {
+    fn resume_mismatch(&self, earlier: &LoadHeader) -> Option<String> {
         if self.file != earlier.file {
             Some(tr!("the file or the pseudonymisation key has changed since"))
         } else if self.cluster != earlier.cluster {
@@ -103,7 +103,7 @@ impl LoadProgress {
                 last = batch;
             }
 
-            let difference = header.differs_from(&earlier);
+            let difference = header.resume_mismatch(&earlier);
             if !reader.has_ended {
                 if let Some(cause) = difference {
                     let message =

@@ -132,7 +132,7 @@ async fn count_resumed_as_loaded(
         }
     }
 
-    let unchanged = agency.unchanged_since(since, present, observer).await?;
+    let unchanged = agency.ids_not_loaded_since(since, present, observer).await?;
     for verdict in verdicts {
         if matches!(verdict, Verdict::AlreadyPresent(id) if !unchanged.contains(id)) {
             *verdict = Verdict::Loaded;

@@ -5,10 +5,10 @@ use crate::table::Table;
 use program::{CliError, Exit};
 
 /// Any file may stop this many without confirmation.
-const MIN_LIMIT: u64 = 10;
+const MIN_STOP_LIMIT: u64 = 10;
 
 /// The persons or institutions that a file would stop.
-pub(crate) struct Stops {
+pub(crate) struct StopLimitCheck {
     pub count: u64,
     /// By default, a file may stop one in so many.
     pub one_in: u64,
@@ -16,7 +16,7 @@ pub(crate) struct Stops {
     pub confirmed: Option<u64>,
 }
 
-impl Stops {
+impl StopLimitCheck {
     /// Fails if `count` exceeds the confirmed or default limit. `all` yields the ledger's total, and
     /// `explain` gets the limit.
     pub async fn check(
@@ -27,8 +27,8 @@ impl Stops {
     ) -> Result<(), CliError> {
         let limit = match self.confirmed {
             Some(limit) => limit,
-            None if self.count <= MIN_LIMIT => MIN_LIMIT,
-            None => MIN_LIMIT.max(all.await? / self.one_in),
+            None if self.count <= MIN_STOP_LIMIT => MIN_STOP_LIMIT,
+            None => MIN_STOP_LIMIT.max(all.await? / self.one_in),
         };
         if self.count <= limit {
             return Ok(());

@@ -10,7 +10,7 @@ mod rows;
 
 pub use rows::Rows;
 
-use crate::kinds::COMMON;
+use crate::kinds::COMMON_COLUMNS;
 use crate::observer::Observer;
 use first_pass::Findings;
 use identity::{OddNumbers, PersonKey};
@@ -78,10 +78,12 @@ impl Table {
     ) -> Result<Table, CliError> {
         let unreadable = |cause| read_error(path, cause);
         let opened = version(&input).map_err(|error| unreadable(error.to_string()))?;
-        let columns = [kind.columns, COMMON, &options.more_columns].concat();
+        let columns = [kind.columns, COMMON_COLUMNS, &options.more_columns].concat();
         let header = TableReader::open(&input, &Kind { columns: &columns, ..*kind }).map_err(unreadable)?;
         let lacks_id = |names: &&[&str]| {
-            rows::PERSONS.iter().any(|person| [person.number, person.id] == **names && !header.has(person.id))
+            rows::ALL_PERSON_COLUMNS
+                .iter()
+                .any(|person| [person.number, person.id] == **names && !header.has(person.id))
         };
         if options.key.is_none() && kind.key.iter().any(lacks_id) {
             return Err(unreadable(rows::needs_key()));

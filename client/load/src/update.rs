@@ -19,14 +19,14 @@ mod waiting;
 
 pub use change::{Change, ChangeKind, ChangedPerson};
 pub use row::ExportRow;
-pub(crate) use row::{Facts, read_area};
+pub(crate) use row::{InsuranceFacts, read_area};
 
 use crate::age::Export;
 use crate::agency::Agency;
 use crate::observer::Observer;
 use crate::output::{file_exists_error, write_rejects};
 use crate::sorter::ExternalSorter;
-use crate::stops::Stops;
+use crate::stops::StopLimitCheck;
 use crate::table::Table;
 use client::v1::ExportTable;
 use program::CliError;
@@ -35,14 +35,14 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// By default, a file may end the insurance of one in so many of the agency's persons in the ledger.
-const PERSONS_PER_ENDING: u64 = 100;
+const PERSONS_PER_ALLOWED_ENDING: u64 = 100;
 /// The same for stopped insurances. It is looser, because a stop ends no relation, and many jobs end with the
 /// month.
-const PERSONS_PER_STOP: u64 = 10;
+const PERSONS_PER_ALLOWED_STOP: u64 = 10;
 
 /// The treatment of persons whom no agency has enrolled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum UnknownPersons {
+pub enum UnknownPersonPolicy {
     Enrol,
     LeaveOut,
 }
@@ -113,7 +113,7 @@ pub struct UpdatePlan {
     changed: ExternalSorter<ChangedPerson>,
     rejected: ExternalSorter<RejectedLine>,
     conflicts: ExternalSorter<conflicts::Conflict>,
-    waiting: Vec<waiting::Waiting>,
+    waiting: Vec<waiting::WaitingRow>,
 }
 
 impl UpdatePlan {
@@ -125,7 +125,8 @@ impl UpdatePlan {
         if self.tally.changed > 0 {
             update.export().check_age(self.added == self.tally.changed).await?;
         }
-        let endings = Stops { count: ended, one_in: PERSONS_PER_ENDING, confirmed: max_ended };
+        let endings =
+            StopLimitCheck { count: ended, one_in: PERSONS_PER_ALLOWED_ENDING, confirmed: max_ended };
         let explain = |limit| {
             tr!(
                 "{ended} persons would lose their relations by a death, a termination, a move or another kind of \
@@ -135,9 +136,9 @@ impl UpdatePlan {
             )
         };
         endings.check(update.table, update.agency.count_insured(), explain).await?;
-        let stops = Stops {
+        let stops = StopLimitCheck {
             count: stopped,
-            one_in: PERSONS_PER_STOP,
+            one_in: PERSONS_PER_ALLOWED_STOP,
             confirmed: max_ended.filter(|most| *most >= stopped),
         };
         let explain = |limit| {
@@ -155,7 +156,7 @@ impl UpdatePlan {
 pub struct Update<'a> {
     pub table: &'a Table,
     pub agency: &'a Agency,
-    pub unknown: UnknownPersons,
+    pub unknown: UnknownPersonPolicy,
     /// A new file for the rejected rows. Without one, they are written beside the table.
     pub rejects: Option<&'a Path>,
     pub observer: &'a dyn Observer,
@@ -211,7 +212,7 @@ impl Update<'_> {
         tally: UpdateTally,
         rejected: ExternalSorter<RejectedLine>,
         conflicts: ExternalSorter<conflicts::Conflict>,
-        waiting: Vec<waiting::Waiting>,
+        waiting: Vec<waiting::WaitingRow>,
     ) -> Result<UpdateReport, CliError> {
         let waiting = waiting::write(self.table, waiting)?;
         if tally.rejected == 0 {

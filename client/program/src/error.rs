@@ -2,7 +2,7 @@
 //!
 //! An error tells the user which step failed, the reason, and one command to try next.
 
-use crate::i18n::relayed::{CONNECTION, FIELD, STATUS, fixed};
+use crate::i18n::relayed::{CONNECTION, FIELD_ERROR_TEXTS, STATUS, fixed};
 use crate::i18n::{hint, is_chinese};
 use crate::tr;
 use proto::v1::Reason;
@@ -158,7 +158,9 @@ fn translate_client_error(error: &client::Error) -> Option<String> {
         return None;
     }
     Some(match error {
-        client::Error::Malformed { field, problem } => format!("{field} {}", FIELD.within(problem)?),
+        client::Error::Malformed { field, problem } => {
+            format!("{field} {}", FIELD_ERROR_TEXTS.within(problem)?)
+        }
         client::Error::Absent { message } | client::Error::Rejected { message, .. } => {
             STATUS.within(message)?
         }

@@ -1,7 +1,7 @@
 //! Parses the command line, and shows its help and its usage errors in the language of the user. clap writes
 //! only English.
 
-use crate::i18n::relayed::CLAP;
+use crate::i18n::relayed::CLAP_TEXTS;
 use crate::i18n::{chinese, is_chinese};
 use crate::tr;
 use crate::{CliError, log, removed};
@@ -37,7 +37,7 @@ fn with_best_suggestion(mut error: clap::Error) -> clap::Error {
 
 /// The error for a flag or a choice that was removed. Clap would suggest one that is spelled alike, and means
 /// something else.
-fn removal(error: &clap::Error) -> Option<CliError> {
+fn removed_argument_error(error: &clap::Error) -> Option<CliError> {
     let name = match error.kind() {
         ErrorKind::UnknownArgument => {
             Some(error.get(ContextKind::InvalidArg)?.to_string()).filter(|name| name.starts_with("--"))?
@@ -50,7 +50,7 @@ fn removal(error: &clap::Error) -> Option<CliError> {
 
 /// Prints the help or the usage error, and ends the process.
 fn exit_with(error: &clap::Error) -> ! {
-    if let Some(error) = removal(error) {
+    if let Some(error) = removed_argument_error(error) {
         log::write_line(&error.to_string());
         std::process::exit(error.exit.into());
     }
@@ -149,7 +149,7 @@ pub fn translate_page(page: &str, width: usize) -> String {
 
 fn translate_line(line: &str, width: usize) -> String {
     let (margin, text) = line.split_at(line.len() - line.trim_start().len());
-    let line = format!("{margin}{}", CLAP.translate(text));
+    let line = format!("{margin}{}", CLAP_TEXTS.translate(text));
     let indent = " ".repeat(description_column(&line));
     let options = Options::new(width)
         .subsequent_indent(&indent)

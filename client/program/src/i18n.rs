@@ -156,7 +156,7 @@ pub fn format_template(english: &str, values: &[&dyn Display]) -> String {
         };
         (placeholder.name, text)
     });
-    fill(chinese(english).unwrap_or(english), values.collect())
+    fill_placeholders(chinese(english).unwrap_or(english), values.collect())
 }
 
 /// A pair of braces in a template: `{name:format}`. Both parts may be empty.
@@ -181,7 +181,7 @@ pub fn literals(template: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Replaces each placeholder by the first unused value with its name.
-fn fill(template: &str, mut values: Vec<(&str, String)>) -> String {
+fn fill_placeholders(template: &str, mut values: Vec<(&str, String)>) -> String {
     let mut filled = String::new();
     let mut placeholders = placeholders(template);
     for literal in literals(template) {

@@ -5,7 +5,7 @@
 const MIN_SECRET_HEX_DIGITS: usize = 32;
 /// Patterns for [`starts_with_pattern`]. An identity number has the year and the month of birth in its
 /// middle.
-const PATTERNS: [&str; 2] = ["hhhhhhhh-hhhh-hhhh-hhhh-hhhhhhhhhhhh", "000000y000m000000x"];
+const SECRET_PATTERNS: [&str; 2] = ["hhhhhhhh-hhhh-hhhh-hhhh-hhhhhhhhhhhh", "000000y000m000000x"];
 /// The numbers of digits of an old identity number, of a new one without its check letter, and of a new one.
 const IDENTITY_NUMBER_DIGITS: [usize; 3] = [15, 17, 18];
 
@@ -41,7 +41,7 @@ fn secret_length(text: &str, is_inside_number: bool) -> Option<usize> {
     if hex_digits >= MIN_SECRET_HEX_DIGITS {
         return Some(hex_digits);
     }
-    if let Some(pattern) = PATTERNS.iter().find(|pattern| starts_with_pattern(text, pattern)) {
+    if let Some(pattern) = SECRET_PATTERNS.iter().find(|pattern| starts_with_pattern(text, pattern)) {
         return Some(pattern.len());
     }
     // A whole number of such a length may be an identity number with a mistake in it.

@@ -16,7 +16,7 @@ use tonic::codegen::http::StatusCode;
 /// The timeout of a check. A client fails over from a silent node in half of it.
 pub const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time for which a result is cached, so that many requests cause one check.
-const RESULT_LIFETIME: Duration = Duration::from_secs(1);
+const PROBE_CACHE_LIFETIME: Duration = Duration::from_secs(1);
 
 /// The media type of metrics.
 pub const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -115,7 +115,7 @@ impl Probe {
     pub async fn is_up(&self, check: impl Future<Output = Result<(), String>>) -> bool {
         let mut last = self.last.lock().await;
         if let Some(cached) = *last
-            && cached.at.elapsed() < RESULT_LIFETIME
+            && cached.at.elapsed() < PROBE_CACHE_LIFETIME
         {
             return cached.is_up;
         }
@@ -143,7 +143,7 @@ mod tests {
         let probe = Probe::new("platform");
         assert!(!probe.is_up(std::future::pending()).await);
         assert!(!probe.is_up(async { Ok(()) }).await);
-        tokio::time::sleep(RESULT_LIFETIME).await;
+        tokio::time::sleep(PROBE_CACHE_LIFETIME).await;
         assert!(probe.is_up(async { Ok(()) }).await);
     }
 }

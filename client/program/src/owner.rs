@@ -6,7 +6,7 @@ use rustix::fs::{Access, access};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-const ROOT: u32 = 0;
+const ROOT_UID: u32 = 0;
 
 /// Refuses a file or folder of another user. Call it before the first write to a file or folder of a service.
 ///
@@ -18,20 +18,20 @@ pub fn require_owner(path: &Path) -> Result<(), CliError> {
     // The caller's next step reports a path that cannot be read.
     let Some((place, owner)) = nearest else { return Ok(()) };
     let user = rustix::process::geteuid().as_raw();
-    let may_write = user != ROOT && access(place, Access::READ_OK | Access::WRITE_OK).is_ok();
+    let may_write = user != ROOT_UID && access(place, Access::READ_OK | Access::WRITE_OK).is_ok();
     // If the path is new and the folder above it belongs to root, that may be a system folder, so do not
     // suggest `chown`.
-    if owner == user || may_write || (owner == ROOT && place != path) {
+    if owner == user || may_write || (owner == ROOT_UID && place != path) {
         return Ok(());
     }
-    Err(refusal(place, owner, user))
+    Err(wrong_owner_error(place, owner, user))
 }
 
-fn refusal(place: &Path, owner: u32, user: u32) -> CliError {
+fn wrong_owner_error(place: &Path, owner: u32, user: u32) -> CliError {
     let place = place.display();
     let error =
         CliError::new(Exit::NotAllowed, tr!("{place} belongs to another user, with number {}", place, owner));
-    if owner == ROOT {
+    if owner == ROOT_UID {
         return error.next(format!("sudo chown -R {user} {place}"));
     }
     error
@@ -46,8 +46,8 @@ mod tests {
     #[test]
     fn a_service_is_never_told_to_run_as_root() {
         let place = Path::new("/var/lib/gongji");
-        assert_eq!(refusal(place, 999, ROOT).next, "the same command behind: sudo -u '#999'");
-        assert_eq!(refusal(place, ROOT, 999).next, "sudo chown -R 999 /var/lib/gongji");
+        assert_eq!(wrong_owner_error(place, 999, ROOT_UID).next, "the same command behind: sudo -u '#999'");
+        assert_eq!(wrong_owner_error(place, ROOT_UID, 999).next, "sudo chown -R 999 /var/lib/gongji");
     }
 
     #[test]

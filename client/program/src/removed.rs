@@ -4,7 +4,7 @@
 use crate::tr;
 
 /// Each removed name, with what takes its place.
-const REMOVED: [(&str, Option<&str>); 11] = [
+const REMOVED_NAMES: [(&str, Option<&str>); 11] = [
     ("--bridge-freezes", None),
     ("--forecast", Some("--dry-run")),
     // The policy of `gongji scheme policy`.
@@ -23,7 +23,7 @@ const REMOVED: [(&str, Option<&str>); 11] = [
 
 /// The migration advice for a removed name. None if the name was not removed.
 pub fn step(name: &str) -> Option<String> {
-    let (_, successor) = REMOVED.iter().find(|(removed, _)| *removed == name)?;
+    let (_, successor) = REMOVED_NAMES.iter().find(|(removed, _)| *removed == name)?;
     Some(match successor {
         Some(successor) => tr!("{name} was removed: use {successor}", name, successor),
         None => tr!("{name} was removed: leave it out", name),

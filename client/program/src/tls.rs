@@ -12,7 +12,7 @@ mod verifier;
 
 pub use config::{Identity, client_config};
 pub use connector::{Connector, Stream};
-pub use explain::{explain, no_tls};
+pub use explain::{explain, no_tls_message};
 pub use revocation::{RevocationList, revocation_key};
 pub use server::{ClientAuthority, ServerCertificate};
 
@@ -31,7 +31,7 @@ pub fn provider() -> Arc<CryptoProvider> {
 }
 
 /// The provider without P-384, for servers, which ignore the order of their own curves.
-pub fn fast_provider() -> Arc<CryptoProvider> {
+pub fn provider_without_p384() -> Arc<CryptoProvider> {
     let mut provider = provider();
     Arc::make_mut(&mut provider).kx_groups.retain(|group| group.name() != rustls::NamedGroup::secp384r1);
     provider

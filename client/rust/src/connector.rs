@@ -19,7 +19,7 @@ use tonic::codegen::http::Uri;
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// The first byte that an HTTP/2 server sends: the high byte of its SETTINGS frame's length, which is below
 /// 64 KiB.
-const SETTINGS: u8 = 0;
+const SETTINGS_FRAME_FIRST_BYTE: u8 = 0;
 
 /// The number of connections to a node that were opened and closed, and of the reads that returned bytes.
 #[derive(Debug, Default)]
@@ -31,20 +31,20 @@ struct ConnectionCounters {
 
 /// A snapshot of a node's connection counters.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ConnectionMark {
+pub(crate) struct ConnectionSnapshot {
     counters: Arc<ConnectionCounters>,
     /// The number of connections that had been closed.
     closed: usize,
 }
 
-impl ConnectionMark {
+impl ConnectionSnapshot {
     /// False if there has been no connection since this moment.
     pub(crate) fn was_connected(&self) -> bool {
         self.counters.opened.load(Ordering::SeqCst) > self.closed
     }
 
     /// True if no connection has been closed between an earlier mark and this one.
-    pub(crate) fn continues(&self, earlier: &ConnectionMark) -> bool {
+    pub(crate) fn continues(&self, earlier: &ConnectionSnapshot) -> bool {
         self.closed == earlier.closed
     }
 
@@ -67,8 +67,8 @@ impl Connector {
         Connector { tls, counters: Arc::default() }
     }
 
-    pub(crate) fn mark(&self) -> ConnectionMark {
-        ConnectionMark {
+    pub(crate) fn mark(&self) -> ConnectionSnapshot {
+        ConnectionSnapshot {
             counters: self.counters.clone(),
             closed: self.counters.closed.load(Ordering::SeqCst),
         }
@@ -96,9 +96,9 @@ async fn connect_plain(address: &str) -> io::Result<TcpStream> {
     let mut stream = TcpStream::connect(address).await?;
     stream.set_nodelay(true)?;
     stream.write_all(PREFACE).await?;
-    let mut first = [SETTINGS];
+    let mut first = [SETTINGS_FRAME_FIRST_BYTE];
     match stream.peek(&mut first).await {
-        Ok(1) if first[0] == SETTINGS => Ok(stream),
+        Ok(1) if first[0] == SETTINGS_FRAME_FIRST_BYTE => Ok(stream),
         Ok(_) | Err(_) => Err(io::Error::other("this node needs https: leave out http://")),
     }
 }

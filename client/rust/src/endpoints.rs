@@ -3,7 +3,7 @@
 
 pub(crate) mod succession;
 
-use crate::connector::{ConnectionMark, Connector};
+use crate::connector::{ConnectionSnapshot, Connector};
 use crate::error::Error;
 use crate::proof::seal;
 use crate::trust::{CONNECT_TIMEOUT, Keyring, NodeConnector, Purpose};
@@ -67,7 +67,8 @@ impl Nodes {
             return Ok(endpoints.clone());
         }
 
-        let slots = self.addresses.iter().map(|address| Slot::new(address, self.keyring.as_ref(), &purpose));
+        let slots =
+            self.addresses.iter().map(|address| NodeSlot::new(address, self.keyring.as_ref(), &purpose));
         let slots = slots.collect::<Result<Vec<_>, _>>()?;
         let signer = self.keyring.clone().map(|keyring| Signer { keyring, file: file.clone() });
         let preferred = AtomicUsize::new(preferred);
@@ -92,11 +93,11 @@ struct Connection {
 
 /// The cluster that a node has reported, and the state of the connection at that time. A channel reconnects
 /// by itself, and may then reach a different node.
-type KnownCluster = Arc<Mutex<Option<(Arc<Cluster>, ConnectionMark)>>>;
+type KnownCluster = Arc<Mutex<Option<(Arc<Cluster>, ConnectionSnapshot)>>>;
 
 /// A node and the connection to it.
 #[derive(Debug)]
-struct Slot {
+struct NodeSlot {
     endpoint: Endpoint,
     connector: Connector,
     connection: Mutex<Connection>,
@@ -105,7 +106,7 @@ struct Slot {
 /// The connections to all nodes, with the one that is tried first.
 #[derive(Debug)]
 pub(crate) struct Endpoints {
-    slots: Vec<Slot>,
+    slots: Vec<NodeSlot>,
     preferred: AtomicUsize,
     /// None for nodes without certificates.
     signer: Option<Signer>,
@@ -128,7 +129,7 @@ pub(crate) struct Target {
     pub slot: usize,
     pub channel: Channel,
     /// The state of the connection before the attempt.
-    pub mark: ConnectionMark,
+    pub mark: ConnectionSnapshot,
     cluster: KnownCluster,
 }
 
@@ -240,7 +241,7 @@ impl Endpoints {
             return None;
         }
         let Signer { keyring, file } = self.signer.as_ref()?;
-        seal(keyring.keys().in_file(file)?, transactions)
+        seal(keyring.keys().pair_in_file(file)?, transactions)
     }
 
     /// The number of nodes.
@@ -288,9 +289,9 @@ pub(crate) fn endpoint_of(address: &str) -> Result<Endpoint, Error> {
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES))
 }
 
-impl Slot {
+impl NodeSlot {
     /// Creates the entry of a node. Its connection is made when it is first used.
-    fn new(address: &str, keyring: Option<&Keyring>, purpose: &Purpose) -> Result<Slot, Error> {
+    fn new(address: &str, keyring: Option<&Keyring>, purpose: &Purpose) -> Result<NodeSlot, Error> {
         let endpoint = endpoint_of(address)?;
         let authority =
             endpoint.uri().authority().map_or_else(String::new, |authority| authority.to_string());
@@ -302,7 +303,7 @@ impl Slot {
         };
         let connector = Connector::new(tls);
         let connection = Mutex::new(connect_lazily(&endpoint, &connector));
-        Ok(Slot { endpoint, connector, connection })
+        Ok(NodeSlot { endpoint, connector, connection })
     }
 
     fn connect_lazily(&self) -> Connection {
@@ -324,7 +325,7 @@ fn connect_lazily(endpoint: &Endpoint, connector: &Connector) -> Connection {
 
 /// Creates a connection that is not pooled, and so closes after its last call.
 pub(crate) fn connect_unpooled(address: &str, keyring: Option<&Keyring>) -> Result<Channel, Error> {
-    Ok(Slot::new(address, keyring, &Purpose::Read)?.connect_lazily().channel)
+    Ok(NodeSlot::new(address, keyring, &Purpose::Read)?.connect_lazily().channel)
 }
 
 /// An error with its causes, in one line.

@@ -92,10 +92,10 @@ impl Feed {
             let Some(message) = self.subscription.message().await? else { continue };
             let mut events = Vec::new();
             let has_more = message.more;
-            self.absorb(message, &mut events);
+            self.collect_events(message, &mut events);
             while events.len() < MAX_PAGE_EVENTS && self.end_status.is_none() {
                 match self.subscription.try_message() {
-                    Some(Ok(message)) => self.absorb(message, &mut events),
+                    Some(Ok(message)) => self.collect_events(message, &mut events),
                     Some(Err(status)) => self.end_status = Some(status),
                     None => break,
                 }
@@ -135,7 +135,7 @@ impl Feed {
     }
 
     /// Adds the events of the entries that a message completes. Those that were returned before are skipped.
-    fn absorb(&mut self, message: pb::FeedResponse, events: &mut Vec<pb::FeedEvent>) {
+    fn collect_events(&mut self, message: pb::FeedResponse, events: &mut Vec<pb::FeedEvent>) {
         let next_index = self.subscription.next.unwrap_or_default();
         if !message.last_entry.is_empty() {
             self.last_entry = message.last_entry;

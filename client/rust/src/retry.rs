@@ -4,7 +4,7 @@
 //! when to retry. While an attempt waits, a liveness probe detects a node that is frozen or partitioned.
 
 use crate::connect::Client;
-use crate::connector::ConnectionMark;
+use crate::connector::ConnectionSnapshot;
 use crate::error::{Error, classify};
 use crate::unary::{unary, with_timeout};
 use proto::status;
@@ -101,7 +101,7 @@ impl Client {
     pub(crate) async fn wait_until_unresponsive(
         &self,
         channel: Channel,
-        mark: ConnectionMark,
+        mark: ConnectionSnapshot,
         unresponsive_count: u32,
     ) -> Status {
         let reads = mark.reads();
@@ -115,7 +115,7 @@ impl Client {
         &self,
         mut reads: usize,
         channel: Channel,
-        mark: &ConnectionMark,
+        mark: &ConnectionSnapshot,
         unresponsive_count: u32,
     ) -> Status {
         if self.settings.is_bulk || self.endpoints.len() == 1 {

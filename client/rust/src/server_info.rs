@@ -1,7 +1,7 @@
 //! What the nodes say about themselves and their clusters.
 
 use crate::connect::Client;
-use crate::endpoints::succession::SERVER_INFO;
+use crate::endpoints::succession::SERVER_INFO_PATH;
 use crate::error::Error;
 use crate::retry::RetryError;
 use crate::unary::unary;
@@ -25,7 +25,7 @@ impl Client {
     pub async fn server_info(&self) -> Result<pb::ServerInfoResponse, Error> {
         let deadline = Instant::now() + self.settings.deadline;
         let attempts = self.call_with_retries(deadline, async |channel, timeout| {
-            unary(channel, SERVER_INFO, self.request(pb::ServerInfoRequest {}, timeout)).await
+            unary(channel, SERVER_INFO_PATH, self.request(pb::ServerInfoRequest {}, timeout)).await
         });
         attempts.await.map_err(RetryError::into_error)
     }

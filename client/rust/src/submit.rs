@@ -191,7 +191,7 @@ impl Client {
     /// forgotten it. A copy that is still on its way may be decided later.
     pub async fn receipt(&self, request: RequestId) -> Result<Option<Outcome>, Error> {
         let deadline = Instant::now() + self.settings.deadline;
-        self.look_up(request, deadline).await
+        self.look_up_outcome(request, deadline).await
     }
 
     /// Asks for the outcome of a request id until it is known or the deadline passes. This is for
@@ -201,7 +201,7 @@ impl Client {
         let mut backoff = Backoff::new();
         let mut answered = false;
         loop {
-            match self.look_up(request, deadline).await {
+            match self.look_up_outcome(request, deadline).await {
                 Ok(Some(outcome)) => return Ok(outcome),
                 Ok(None) => answered = true,
                 Err(Error::NoAnswer { .. }) if answered => return Ok(Outcome::Unknown(request)),
@@ -215,7 +215,7 @@ impl Client {
         }
     }
 
-    async fn look_up(&self, request: RequestId, deadline: Instant) -> Result<Option<Outcome>, Error> {
+    async fn look_up_outcome(&self, request: RequestId, deadline: Instant) -> Result<Option<Outcome>, Error> {
         let query = pb::GetReceiptRequest {
             request_id: request.to_string(),
             caller: self.caller.as_ref().map(pb::Caller::from),

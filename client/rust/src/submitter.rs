@@ -111,17 +111,17 @@ impl Submitter {
             Ok(()) => {}
             Err(TrySendError::Full(job)) => match timeout_at(deadline, self.queue.send(job)).await {
                 Ok(Ok(())) => {}
-                Ok(Err(_)) => return Err(stopped()),
+                Ok(Err(_)) => return Err(stopped_error()),
                 Err(_) => return Err(Error::NotSent { cause: "too many transactions were waiting".into() }),
             },
-            Err(TrySendError::Closed(_)) => return Err(stopped()),
+            Err(TrySendError::Closed(_)) => return Err(stopped_error()),
         }
         // The task drops a transaction without an answer only if the runtime stops.
         outcome.await.unwrap_or(Ok(Outcome::Unknown(request)))
     }
 }
 
-fn stopped() -> Error {
+fn stopped_error() -> Error {
     Error::NotSent { cause: "the submitter has stopped".into() }
 }
 

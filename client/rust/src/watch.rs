@@ -112,7 +112,7 @@ impl Watch {
     /// The future may be dropped without losing an entry.
     pub async fn next(&mut self) -> Result<Entry, Error> {
         loop {
-            if let Some(entry) = self.step().await? {
+            if let Some(entry) = self.receive_entry().await? {
                 return Ok(entry);
             }
         }
@@ -125,7 +125,7 @@ impl Watch {
             if self.subscription.next.is_some_and(|next| next > last) {
                 return Ok(None);
             }
-            match self.step().await? {
+            match self.receive_entry().await? {
                 Some(entry) if entry.index <= last => return Ok(Some(entry)),
                 Some(entry) => {
                     // This entry belongs to a later call, so the next connection begins with it.
@@ -174,7 +174,7 @@ impl Watch {
     }
 
     /// Reads one message. Returns an entry if the message has a new one.
-    async fn step(&mut self) -> Result<Option<Entry>, Error> {
+    async fn receive_entry(&mut self) -> Result<Option<Entry>, Error> {
         if !self.subscription.is_open() {
             self.connect().await?;
         }

@@ -1,6 +1,6 @@
 //! A raw cell, with the signs of how a spreadsheet may have altered it.
 
-use crate::remarks::strip_protection;
+use crate::remarks::strip_text_escapes;
 use crate::text::to_half_width;
 use crate::workbook::{DATE_MARKER, MERGED_MARKER, NUMBER_MARKER};
 use std::borrow::Cow;
@@ -8,7 +8,7 @@ use std::borrow::Cow;
 /// The most digits that a spreadsheet keeps of a number.
 const MAX_NUMBER_DIGITS: usize = 15;
 /// The texts by which databases export an empty cell.
-const NULLS: [&str; 6] = ["null", "\\N", "(null)", "<null>", "[null]", "none"];
+const NULL_WORDS: [&str; 6] = ["null", "\\N", "(null)", "<null>", "[null]", "none"];
 
 /// The content of a cell. It still has the markers of [`crate::workbook`], and the characters with which
 /// people protect a text from a spreadsheet.
@@ -22,8 +22,8 @@ impl<'a> RawCell<'a> {
 
     /// The text without markers and protection. A database's word for a missing value is empty.
     pub fn text(self) -> &'a str {
-        let text = strip_protection(self.0);
-        if NULLS.iter().any(|null| null.eq_ignore_ascii_case(text)) { "" } else { text }
+        let text = strip_text_escapes(self.0);
+        if NULL_WORDS.iter().any(|null| null.eq_ignore_ascii_case(text)) { "" } else { text }
     }
 
     /// The text with ASCII in place of full-width digits and signs.

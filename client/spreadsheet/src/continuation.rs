@@ -14,7 +14,7 @@ const LONG_CODE_LENGTH: usize = 15;
 
 /// The kind of value that a cell seems to have.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Shape {
+enum CellShape {
     Empty,
     Words,
     Number,
@@ -23,28 +23,28 @@ enum Shape {
     LongCode,
 }
 
-impl Shape {
-    fn of(cell: &str) -> Shape {
+impl CellShape {
+    fn of(cell: &str) -> CellShape {
         let cell = RawCell::new(cell);
         let text = cell.half_width();
         let is_code = text.is_ascii() && text.contains(|character: char| character.is_ascii_digit());
         if text.is_empty() {
-            Shape::Empty
+            CellShape::Empty
         } else if parse_day(&text).is_some() {
-            Shape::Day
+            CellShape::Day
         } else if is_code && text.len() >= LONG_CODE_LENGTH {
-            Shape::LongCode
+            CellShape::LongCode
         } else if yuan::parse_lenient(&text).is_some() {
-            Shape::Number
+            CellShape::Number
         } else if is_code {
-            Shape::Code
+            CellShape::Code
         } else {
-            Shape::Words
+            CellShape::Words
         }
     }
 
-    fn at(row: &StringRecord, position: usize) -> Shape {
-        Shape::of(row.get(position).unwrap_or_default())
+    fn at(row: &StringRecord, position: usize) -> CellShape {
+        CellShape::of(row.get(position).unwrap_or_default())
     }
 }
 
@@ -55,10 +55,11 @@ pub fn continues_table(table: &[u8], header: &Header, other: &[u8]) -> bool {
     let samples: Vec<StringRecord> = rows(table).skip(header.records).take(SAMPLE_ROWS).collect();
     let is_like_samples = |row: StringRecord| {
         let fits = |position: &usize| {
-            let shape = Shape::at(&row, *position);
-            samples.iter().any(|sample| Shape::at(sample, *position) == shape)
+            let shape = CellShape::at(&row, *position);
+            samples.iter().any(|sample| CellShape::at(sample, *position) == shape)
         };
-        let has_value = |position: &usize| !matches!(Shape::at(&row, *position), Shape::Empty | Shape::Words);
+        let has_value =
+            |position: &usize| !matches!(CellShape::at(&row, *position), CellShape::Empty | CellShape::Words);
         header.needed.iter().all(fits) && header.needed.iter().any(has_value)
     };
     rows(other).take(SAMPLE_ROWS).take_while(|row| !is_headings(row)).any(is_like_samples)
@@ -66,6 +67,7 @@ pub fn continues_table(table: &[u8], header: &Header, other: &[u8]) -> bool {
 
 /// True for a row with several cells, all of which are words.
 fn is_headings(row: &StringRecord) -> bool {
-    let shapes: Vec<Shape> = row.iter().map(Shape::of).filter(|shape| *shape != Shape::Empty).collect();
-    shapes.len() > 1 && shapes.iter().all(|shape| *shape == Shape::Words)
+    let shapes: Vec<CellShape> =
+        row.iter().map(CellShape::of).filter(|shape| *shape != CellShape::Empty).collect();
+    shapes.len() > 1 && shapes.iter().all(|shape| *shape == CellShape::Words)
 }

@@ -51,5 +51,5 @@ pub use cell::RawCell;
 pub use input::{Input, read_error, read_file};
 pub use kind::Kind;
 pub use reader::TableReader;
-pub use remarks::{is_remark_heading, strip_protection};
+pub use remarks::{is_remark_heading, strip_text_escapes};
 pub use source::{has_header, sheet_names};

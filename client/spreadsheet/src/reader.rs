@@ -149,7 +149,7 @@ impl TableReader {
                 }
             }
             self.check_unit(|_| false)?;
-            self.check_width()?;
+            self.check_cell_count()?;
             self.check_formats()?;
             return Ok(true);
         }
@@ -229,7 +229,7 @@ impl TableReader {
     }
 
     /// Refuses a line of csv whose cells have shifted.
-    fn check_width(&self) -> Result<(), String> {
+    fn check_cell_count(&self) -> Result<(), String> {
         let width = self.headings().len();
         if self.sheet().is_some() || self.record.len() <= width {
             return Ok(());

@@ -4,7 +4,7 @@ use crate::text::{is_blank, to_half_width};
 use crate::yuan;
 
 /// Units that are not yuan.
-const UNITS: [&str; 4] = ["万元", "千元", "百元", "亿元"];
+const NON_YUAN_UNITS: [&str; 4] = ["万元", "千元", "百元", "亿元"];
 const NUMERALS: &str = "一二两三四五六七八九十壹贰叁肆伍陆柒捌玖拾佰仟";
 /// English words for 万元.
 const TEN_THOUSAND_WORDS: [&str; 7] =
@@ -36,7 +36,7 @@ fn is_chinese(character: char) -> bool {
 }
 
 /// Strips what people add to keep a spreadsheet from converting a text: `="10-1"`, `'10-1`, spaces and tabs.
-pub fn strip_protection(cell: &str) -> &str {
+pub fn strip_text_escapes(cell: &str) -> &str {
     let cell = cell.trim_matches(is_blank);
     let formula = cell.strip_prefix("=\"").and_then(|cell| cell.strip_suffix('"'));
     formula.unwrap_or(cell).trim_start_matches(['\'', '`']).trim_matches(is_blank)
@@ -44,7 +44,7 @@ pub fn strip_protection(cell: &str) -> &str {
 
 /// A text in lower case and half width, without spaces.
 fn normalize(text: &str) -> String {
-    to_half_width(strip_protection(text)).replace(is_blank, "").to_lowercase()
+    to_half_width(strip_text_escapes(text)).replace(is_blank, "").to_lowercase()
 }
 
 /// True for the label of a total, such as `本页合计`, `合计：6人` or `合计 total`. False for a name or a remark that
@@ -115,7 +115,7 @@ pub fn non_yuan_unit(text: &str) -> Option<&'static str> {
     let text = normalize(text).replace(['_', '-', '*'], "");
 
     if let Some(unit) =
-        UNITS.into_iter().find(|unit| text.matches(unit).count() > count_amounts(&original, unit))
+        NON_YUAN_UNITS.into_iter().find(|unit| text.matches(unit).count() > count_amounts(&original, unit))
     {
         Some(unit)
     } else if has_phrase(&text, &["(万)", "单位:万"]) || has_phrase(&text, &TEN_THOUSAND_WORDS) {
@@ -153,7 +153,7 @@ pub fn non_yuan_unit_in_cell(cell: &str) -> Option<&'static str> {
     if cell.contains("单位:") || cell.contains("单位：") {
         non_yuan_unit(cell)
     } else {
-        UNITS.into_iter().find(|unit| cell.trim_matches(['(', ')', '（', '）']) == *unit)
+        NON_YUAN_UNITS.into_iter().find(|unit| cell.trim_matches(['(', ')', '（', '）']) == *unit)
     }
 }
 

@@ -52,10 +52,10 @@ pub fn check_table(input: &str, sample: &str, read: &dyn Fn(&[u8]) -> Result<Str
     let clean = |cell: &str| cell.trim_start_matches('\u{feff}').trim().to_owned();
     let rows = reader.records().map(|row| row.expect("a row").iter().map(clean).collect());
     let table = Table(rows.collect());
-    variants.extend(table.layouts());
+    variants.extend(table.layout_variants());
     variants.extend(table.values());
-    variants.extend(table.workbooks());
-    variants.extend(table.mistakes());
+    variants.extend(table.workbook_variants());
+    variants.extend(table.broken_variants());
     check(input, sample.as_bytes(), variants, read);
 }
 
@@ -123,7 +123,7 @@ impl Table {
     }
 
     /// Changes the cells below the headings.
-    fn cells(&self, change: impl Fn(&str) -> String) -> String {
+    fn map_cells(&self, change: impl Fn(&str) -> String) -> String {
         let row = |(number, row): (usize, &Vec<String>)| match number {
             0 => row.clone(),
             _ => row.iter().map(|cell| change(cell)).collect(),
@@ -131,19 +131,19 @@ impl Table {
         Table(self.0.iter().enumerate().map(row).collect()).text(",")
     }
 
-    fn amounts(&self, change: impl Fn(&str) -> String) -> String {
-        self.cells(|cell| if is_amount(cell) { change(cell) } else { cell.to_owned() })
+    fn map_amounts(&self, change: impl Fn(&str) -> String) -> String {
+        self.map_cells(|cell| if is_amount(cell) { change(cell) } else { cell.to_owned() })
     }
 
-    fn days(&self, change: impl Fn(&[&str]) -> String) -> String {
+    fn map_days(&self, change: impl Fn(&[&str]) -> String) -> String {
         let change = |cell: &str| change(&cell.split('-').collect::<Vec<_>>());
-        self.cells(
+        self.map_cells(
             |cell| if parse_day(cell).as_deref() == Some(cell) { change(cell) } else { cell.to_owned() },
         )
     }
 
     /// Variants with the same values in other layouts.
-    fn layouts(&self) -> Vec<Variant> {
+    fn layout_variants(&self) -> Vec<Variant> {
         let text = self.text(",");
         let headings = self.text(",").lines().next().unwrap_or_default().to_owned();
         let rows = |change: &dyn Fn(&mut Vec<String>)| {
@@ -180,41 +180,44 @@ impl Table {
             other => other,
         };
         vec![
-            equivalent("spaces around values", self.cells(|cell| format!("\u{a0} {cell}\u{3000}"))),
-            equivalent("tabs behind values", self.cells(|cell| format!("{cell}\t"))),
-            equivalent("values as formulas", self.cells(|cell| format!("=\"{cell}\""))),
-            equivalent("an apostrophe before values", self.cells(|cell| format!("'{cell}"))),
-            equivalent("full-width forms", self.cells(|cell| cell.chars().map(full_width).collect())),
-            equivalent("amounts with ¥", self.amounts(|cell| format!("¥{cell}"))),
-            equivalent("amounts with 元", self.amounts(|cell| format!("{cell}元"))),
-            equivalent("amounts with commas", self.amounts(grouped)),
+            equivalent("spaces around values", self.map_cells(|cell| format!("\u{a0} {cell}\u{3000}"))),
+            equivalent("tabs behind values", self.map_cells(|cell| format!("{cell}\t"))),
+            equivalent("values as formulas", self.map_cells(|cell| format!("=\"{cell}\""))),
+            equivalent("an apostrophe before values", self.map_cells(|cell| format!("'{cell}"))),
+            equivalent("full-width forms", self.map_cells(|cell| cell.chars().map(full_width).collect())),
+            equivalent("amounts with ¥", self.map_amounts(|cell| format!("¥{cell}"))),
+            equivalent("amounts with 元", self.map_amounts(|cell| format!("{cell}元"))),
+            equivalent("amounts with commas", self.map_amounts(grouped)),
             equivalent(
                 "amounts without zeros",
-                self.amounts(|cell| cell.trim_end_matches('0').trim_end_matches('.').into()),
+                self.map_amounts(|cell| cell.trim_end_matches('0').trim_end_matches('.').into()),
             ),
-            equivalent("amounts of a calculation", self.amounts(|cell| format!("{cell}0000000000000004"))),
+            equivalent(
+                "amounts of a calculation",
+                self.map_amounts(|cell| format!("{cell}0000000000000004")),
+            ),
             equivalent(
                 "amounts below zero in brackets",
-                self.amounts(|cell| match cell.strip_prefix('-') {
+                self.map_amounts(|cell| match cell.strip_prefix('-') {
                     Some(amount) => format!("({amount})"),
                     None => cell.into(),
                 }),
             ),
-            equivalent("2026/3/1", self.days(|parts| parts.join("/").replace("/0", "/"))),
+            equivalent("2026/3/1", self.map_days(|parts| parts.join("/").replace("/0", "/"))),
             equivalent(
                 "2026年3月1日",
-                self.days(|parts| format!("{}年{}月{}日", parts[0], parts[1], parts[2])),
+                self.map_days(|parts| format!("{}年{}月{}日", parts[0], parts[1], parts[2])),
             ),
-            ambiguous("1/3/2026", self.days(|parts| format!("{}/{}/{}", parts[2], parts[1], parts[0]))),
-            ambiguous("amounts with a decimal comma", self.amounts(|cell| cell.replace('.', ","))),
-            ambiguous("amounts in dollars", self.amounts(|cell| format!("${cell}"))),
-            ambiguous("long numbers that were shortened", self.amounts(|_| "1.23E+05".into())),
-            ambiguous("a fault of a formula", self.amounts(|_| "#N/A".into())),
-            ambiguous("no number", self.amounts(|_| "NaN".into())),
+            ambiguous("1/3/2026", self.map_days(|parts| format!("{}/{}/{}", parts[2], parts[1], parts[0]))),
+            ambiguous("amounts with a decimal comma", self.map_amounts(|cell| cell.replace('.', ","))),
+            ambiguous("amounts in dollars", self.map_amounts(|cell| format!("${cell}"))),
+            ambiguous("long numbers that were shortened", self.map_amounts(|_| "1.23E+05".into())),
+            ambiguous("a fault of a formula", self.map_amounts(|_| "#N/A".into())),
+            ambiguous("no number", self.map_amounts(|_| "NaN".into())),
         ]
     }
 
-    fn workbooks(&self) -> Vec<Variant> {
+    fn workbook_variants(&self) -> Vec<Variant> {
         let text = |cell: &str| cell.to_owned();
         let typed = self.workbook(0, &text, CellTypes::Native);
         vec![
@@ -259,7 +262,7 @@ impl Table {
     }
 
     /// Broken variants, which a reader may refuse.
-    fn mistakes(&self) -> Vec<Variant> {
+    fn broken_variants(&self) -> Vec<Variant> {
         let text = self.text(",");
         let (headings, below) = text.split_once('\n').unwrap_or_default();
         let without = |column: usize| {

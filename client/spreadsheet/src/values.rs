@@ -7,7 +7,7 @@
 use crate::cell::RawCell;
 use crate::kind::{Column, ColumnType};
 use crate::reader::TableReader;
-use crate::remarks::strip_protection;
+use crate::remarks::strip_text_escapes;
 use crate::sheet::{Cell, text};
 use crate::workbook::UNCALCULATED;
 use crate::yuan;
@@ -72,7 +72,7 @@ impl TableReader {
     /// A spreadsheet has converted it to a date, or has rounded it.
     pub fn id(&self, name: &str) -> Result<Cow<'_, str>, String> {
         self.cell(name)?;
-        if self.raw(name).is_mangled() { Err(self.converted_error(name)) } else { Ok(self.text(name)) }
+        if self.raw(name).is_mangled() { Err(self.mangled_cell_error(name)) } else { Ok(self.text(name)) }
     }
 
     /// Free text, such as a case number.
@@ -80,15 +80,15 @@ impl TableReader {
     /// # Errors
     /// A spreadsheet has converted it to a number or a date. The original cannot be recovered: leading zeros
     /// are lost, and `12-3` becomes a day in December.
-    pub fn typed_text(&self, name: &str) -> Result<String, String> {
+    pub fn free_text(&self, name: &str) -> Result<String, String> {
         if self.raw(name).is_number() {
-            Err(self.converted_error(name))
+            Err(self.mangled_cell_error(name))
         } else {
             Ok(self.id(name)?.into_owned())
         }
     }
 
-    fn converted_error(&self, name: &str) -> String {
+    fn mangled_cell_error(&self, name: &str) -> String {
         let cause = tr!(
             "a program has rounded it, or has made a number or a date of it. Take it from the source again, as text"
         );
@@ -164,7 +164,7 @@ impl TableReader {
         }
         let typed_cell = |column: &Column| {
             let cell = self.header().position(column.en).and_then(|position| self.row().get(position));
-            Ok(match (strip_protection(cell.unwrap_or_default()), column.kind) {
+            Ok(match (strip_text_escapes(cell.unwrap_or_default()), column.kind) {
                 ("", _) => Cell::Blank,
                 (_, ColumnType::Money) => Cell::Money(self.fen(column.en)?),
                 (_, ColumnType::Count) => {

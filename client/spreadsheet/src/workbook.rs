@@ -26,7 +26,7 @@ const OLE_MAGIC: &[u8] = b"\xd0\xcf\x11\xe0";
 /// The largest csv of a sheet, which is written to a temporary file.
 const MAX_CSV_BYTES: u64 = 512 << 20;
 /// The row limit of an xls sheet. A spreadsheet drops further rows when it saves as xls.
-const XLS_ROWS: u32 = 1 << 16;
+const MAX_XLS_ROWS: u32 = 1 << 16;
 
 /// The marker before a cell that the workbook holds as a number.
 pub const NUMBER_MARKER: char = '\u{1}';
@@ -130,7 +130,7 @@ impl Workbook {
             sheets => write_in_memory_sheet(sheets, name, merges, &mut csv, MAX_CSV_BYTES),
         }?;
         if bytes > MAX_CSV_BYTES {
-            return Err(too_large());
+            return Err(too_large_message());
         }
         Ok(csv.into_inner().map_err(|error| sheet_csv::write_error(error.into_error()))?.into())
     }
@@ -192,10 +192,10 @@ fn write_in_memory_sheet(
     enough_bytes: u64,
 ) -> Result<u64, String> {
     let values = sheets.worksheet_range(name).map_err(|_| damaged())?;
-    if matches!(sheets, Sheets::Xls(_)) && values.end().is_some_and(|(row, _)| row + 1 == XLS_ROWS) {
+    if matches!(sheets, Sheets::Xls(_)) && values.end().is_some_and(|(row, _)| row + 1 == MAX_XLS_ROWS) {
         return Err(tr!(
             "a sheet fills all {rows} rows that xls can hold, so it may be cut off: export it as xlsx or csv",
-            XLS_ROWS
+            MAX_XLS_ROWS
         ));
     }
     let formulas = sheets.worksheet_formula(name).unwrap_or_default();
@@ -220,7 +220,7 @@ fn damaged() -> String {
     tr!("it is damaged, or not a workbook")
 }
 
-fn too_large() -> String {
+fn too_large_message() -> String {
     tr!("it is too large for a workbook: save it as csv, which has no limit")
 }
 

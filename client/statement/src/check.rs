@@ -11,7 +11,7 @@ use spreadsheet::yuan;
 use std::collections::BTreeMap;
 
 /// The headings of the page.
-pub const CHECK: &[Column] = &[
+pub const CHECK_COLUMNS: &[Column] = &[
     column("项目", "item", ColumnType::Words, 36),
     column("内容", "found", ColumnType::Id, 42),
     column("应为", "should be", ColumnType::Id, 42),
@@ -30,7 +30,7 @@ pub struct CheckItem {
 }
 
 impl CheckItem {
-    fn plain(name: &'static str, found: impl ToString) -> CheckItem {
+    fn uncompared(name: &'static str, found: impl ToString) -> CheckItem {
         CheckItem { name, found: found.to_string(), expected: None }
     }
 
@@ -52,7 +52,7 @@ impl CheckItem {
         if is_comparable {
             CheckItem::amount(name, found, expected)
         } else {
-            CheckItem::plain(name, yuan::format_grouped(found))
+            CheckItem::uncompared(name, yuan::format_grouped(found))
         }
     }
 
@@ -103,7 +103,7 @@ pub fn items(
     }
 
     for file in files {
-        items.push(CheckItem::plain(
+        items.push(CheckItem::uncompared(
             "文件校验码（SHA-256） sha-256 of a file",
             format!("{} {}", file.sha256, file.name),
         ));
@@ -123,19 +123,21 @@ fn description_items(data: &StatementData, totals: &MovementTotals) -> Vec<Check
     };
     let province = data.owner.province;
     let mut items = vec![
-        CheckItem::plain("月份 month", data.month()),
-        CheckItem::plain("状态 status", status),
-        CheckItem::plain("省份 province", format!("{province} {}", words::province(province))),
-        CheckItem::plain("金额单位 amounts in", "元 CNY"),
-        CheckItem::plain("账本编号 cluster", &data.cluster),
-        CheckItem::plain("取数时账本序号 read at index", indexes),
+        CheckItem::uncompared("月份 month", data.month()),
+        CheckItem::uncompared("状态 status", status),
+        CheckItem::uncompared("省份 province", format!("{province} {}", words::province(province))),
+        CheckItem::uncompared("金额单位 amounts in", "元 CNY"),
+        CheckItem::uncompared("账本编号 cluster", &data.cluster),
+        CheckItem::uncompared("取数时账本序号 read at index", indexes),
     ];
 
     match data.owner.area {
-        Some(area) => items.push(CheckItem::plain("统筹区 area", format!("{area} {}", words::area(area)))),
+        Some(area) => {
+            items.push(CheckItem::uncompared("统筹区 area", format!("{area} {}", words::area(area))))
+        }
         None => items.extend([
-            CheckItem::plain("全国账本校验码 digest of the whole state", &data.state_digest.hex),
-            CheckItem::plain("该校验码的账本序号 index of that digest", data.state_digest.index),
+            CheckItem::uncompared("全国账本校验码 digest of the whole state", &data.state_digest.hex),
+            CheckItem::uncompared("该校验码的账本序号 index of that digest", data.state_digest.index),
         ]),
     }
 
@@ -143,10 +145,10 @@ fn description_items(data: &StatementData, totals: &MovementTotals) -> Vec<Check
         Some(Span { first, last }) => format!("{first} … {last}"),
         None => "–".to_owned(),
     };
-    items.push(CheckItem::plain("明细业务号起止 transactions of the movements", transactions));
-    items.push(CheckItem::plain("明细笔数 movements", totals.rows));
+    items.push(CheckItem::uncompared("明细业务号起止 transactions of the movements", transactions));
+    items.push(CheckItem::uncompared("明细笔数 movements", totals.rows));
     if let Some(closed) = &data.closed {
-        items.push(CheckItem::plain("本月校验码 digest of the month", &closed.digest));
+        items.push(CheckItem::uncompared("本月校验码 digest of the month", &closed.digest));
     }
     items
 }
@@ -156,11 +158,11 @@ fn movement_items(data: &StatementData, totals: &MovementTotals, is_comparable: 
     let found = totals.obligations.values().copied().fold(Turnover::default(), Turnover::plus);
     if !is_comparable {
         return vec![
-            CheckItem::plain(
+            CheckItem::uncompared(
                 "明细付款合计（未核对） movements charged (not compared)",
                 yuan::format_grouped(found.charged),
             ),
-            CheckItem::plain(
+            CheckItem::uncompared(
                 "明细退费合计（未核对） movements refunded (not compared)",
                 yuan::format_grouped(found.refunded),
             ),
@@ -242,5 +244,5 @@ pub fn sheet(items: &[CheckItem]) -> Sheet {
             agrees.map_or(Cell::Blank, text),
         ]
     };
-    Sheet { name: "check", columns: CHECK, rows: items.iter().map(row).collect() }
+    Sheet { name: "check", columns: CHECK_COLUMNS, rows: items.iter().map(row).collect() }
 }

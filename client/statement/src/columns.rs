@@ -3,7 +3,7 @@
 use spreadsheet::sheet::{Column, ColumnType, column};
 
 /// The headings of a statement's page of details.
-pub const DETAILS: &[Column] = &[
+pub const DETAIL_COLUMNS: &[Column] = &[
     column("月份", "month", ColumnType::Id, 9),
     column("省份", "province", ColumnType::Id, 6),
     column("行号", "row", ColumnType::Id, 13),
@@ -30,7 +30,7 @@ pub const DETAILS: &[Column] = &[
 ];
 
 /// The headings of the summary page.
-pub const SUMMARY: &[Column] = &[
+pub const SUMMARY_COLUMNS: &[Column] = &[
     column("月份", "month", ColumnType::Id, 10),
     column("省份", "province", ColumnType::Id, 6),
     column("范围", "scope", ColumnType::Words, 12),
@@ -91,7 +91,7 @@ pub const LINES: &[Column] = &[
 ];
 
 /// The columns of a statement's payment order, which has a row for each other province and direction.
-pub const ORDER: &[Column] = &[
+pub const PAYMENT_ORDER_COLUMNS: &[Column] = &[
     column("方向", "direction", ColumnType::Words, 11),
     column("对方省份", "their province", ColumnType::Words, 22),
     column("清算项数", "lines", ColumnType::Count, 10),

@@ -218,7 +218,7 @@ impl ClosedMonth {
 
 fn describe_dispute(dispute: &v1::Dispute) -> String {
     let author = Owner::from_code(&dispute.province).map(Owner::name).unwrap_or_default();
-    format!("{}，案号 {}（{author}提出）", words::dispute(dispute.reason()), dispute.file)
+    format!("{}，案号 {}（{author}提出）", words::dispute_reason_label(dispute.reason()), dispute.file)
 }
 
 impl ClearingLine {

@@ -1,7 +1,7 @@
 //! The details page: one row for each movement of a month. There may be millions, so they are never
 //! all in memory.
 
-use crate::columns::DETAILS;
+use crate::columns::DETAIL_COLUMNS;
 use crate::data::{LocalTime, Parties, Span, StatementData, Turnover};
 use crate::words;
 use client::{Reason, explain};
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 /// The columns of the page in the workbook. The printed ones come first.
 pub fn workbook_columns() -> Vec<Column> {
-    const PRINTED: [&str; crate::forms::PRINTED_COLUMNS] = [
+    const PRINTED_COLUMN_NAMES: [&str; crate::forms::PRINTED_COLUMN_COUNT] = [
         "day",
         "kind",
         "direction",
@@ -26,8 +26,10 @@ pub fn workbook_columns() -> Vec<Column> {
         "bill",
         "row",
     ];
-    let mut columns = DETAILS.to_vec();
-    columns.sort_by_key(|column| PRINTED.iter().position(|name| *name == column.en).unwrap_or(PRINTED.len()));
+    let mut columns = DETAIL_COLUMNS.to_vec();
+    columns.sort_by_key(|column| {
+        PRINTED_COLUMN_NAMES.iter().position(|name| *name == column.en).unwrap_or(PRINTED_COLUMN_NAMES.len())
+    });
     columns
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Usually the first ten columns of a sheet are printed, and the others are for programs.
 
-use crate::columns::{LINES, ORDER};
+use crate::columns::{LINES, PAYMENT_ORDER_COLUMNS};
 use crate::data::{ClearingLine, LocalTime, StatementData};
 use crate::marks::{LINES_SHEET, Mark, ORDER_SHEET};
 use crate::summary::{AreaPair, Counting, Side, amount_if_closed, total};
@@ -14,7 +14,7 @@ use spreadsheet::yuan;
 use std::collections::BTreeMap;
 
 /// The usual number of printed columns.
-pub const PRINTED_COLUMNS: usize = 10;
+pub const PRINTED_COLUMN_COUNT: usize = 10;
 
 /// A sheet with its title and totals.
 #[derive(Clone, Debug)]
@@ -55,7 +55,7 @@ impl Form {
             totals: Vec::new(),
             notes: Vec::new(),
             hint: "",
-            printed: PRINTED_COLUMNS,
+            printed: PRINTED_COLUMN_COUNT,
             hidden: &[],
             marks: &[],
         }
@@ -80,8 +80,8 @@ impl Form {
 /// The width that a column needs beyond its amount, in digits: for a margin at each side, and for bold type.
 const MARGIN_DIGITS: usize = 3;
 
-/// The columns of the cover sheet. [`GROUPS`] has the headings above them.
-const COVER: &[Column] = &[
+/// The columns of the cover sheet. [`COVER_COLUMN_GROUPS`] has the headings above them.
+const COVER_COLUMNS: &[Column] = &[
     column("对方省份", "their province", ColumnType::Words, 22),
     column("金额", "payable", ColumnType::Money, 15),
     column("预付金垫付", "payable advanced", ColumnType::Money, 13),
@@ -93,7 +93,7 @@ const COVER: &[Column] = &[
     column("未收", "receivable outstanding", ColumnType::Money, 15),
     column("净额", "net", ColumnType::Money, 15),
 ];
-const GROUPS: &[ColumnGroup] = &[
+const COVER_COLUMN_GROUPS: &[ColumnGroup] = &[
     ColumnGroup { heading: "对方省份", columns: 1 },
     ColumnGroup { heading: "应付", columns: 4 },
     ColumnGroup { heading: "应收", columns: 4 },
@@ -101,7 +101,7 @@ const GROUPS: &[ColumnGroup] = &[
 ];
 
 /// Builds the first sheet, which has a row for each other province and is signed.
-pub fn cover(data: &StatementData, pairs: &[AreaPair]) -> Form {
+pub fn cover_form(data: &StatementData, pairs: &[AreaPair]) -> Form {
     let (inside, across): (Vec<&AreaPair>, Vec<&AreaPair>) = pairs.iter().partition(|pair| pair.is_inside());
 
     let mut by_province: BTreeMap<Province, Vec<&AreaPair>> = BTreeMap::new();
@@ -120,9 +120,9 @@ pub fn cover(data: &StatementData, pairs: &[AreaPair]) -> Form {
         totals.push(cover_row(data, "另：省内各地区".into(), &inside, Counting::BothDirections));
     }
 
-    let sheet = Sheet { name: "对账单", columns: COVER, rows };
+    let sheet = Sheet { name: "对账单", columns: COVER_COLUMNS, rows };
     Form {
-        groups: GROUPS,
+        groups: COVER_COLUMN_GROUPS,
         totals,
         notes: cover_notes(data, &across),
         ..Form::new("跨省共济清算对账单", sheet)
@@ -192,7 +192,7 @@ fn recall_note(lines: &[ClearingLine]) -> Option<String> {
     })
 }
 
-const PAIRS: &[Column] = &[
+const AREA_PAIR_COLUMNS: &[Column] = &[
     column("本方地区", "our place", ColumnType::Words, 14),
     column("对方地区", "their place", ColumnType::Words, 20),
     column("应付", "payable", ColumnType::Money, 16),
@@ -231,7 +231,7 @@ pub fn pairs(data: &StatementData, pairs: &[AreaPair]) -> Form {
         totals.push(total_row("省内合计", &inside));
     }
 
-    let sheet = Sheet { name: "汇总", columns: PAIRS, rows };
+    let sheet = Sheet { name: "汇总", columns: AREA_PAIR_COLUMNS, rows };
     Form { totals, ..Form::new("跨省共济清算分地区汇总表", sheet) }
 }
 
@@ -278,7 +278,7 @@ pub fn lines(data: &StatementData, pairs: &[AreaPair]) -> Form {
     };
     let row = |line: &ClearingLine| {
         let confirmed = match (line.payer_confirmed, line.payee_confirmed) {
-            (true, true) => words::CONFIRMED,
+            (true, true) => words::CONFIRMED_LABEL,
             (true, false) => "付方已确认",
             (false, true) => "收方已确认",
             (false, false) => "未确认",
@@ -368,7 +368,7 @@ pub fn order(data: &StatementData, pairs: &[AreaPair]) -> Form {
         format!("“确认”适用于该行的全部清算项，但不含有异议的和已在“{LINES_SHEET}”表中另行标记的。"),
     ];
     notes.extend(data.closed.as_ref().and_then(|closed| recall_note(&closed.lines)));
-    let sheet = Sheet { name: ORDER_SHEET, columns: ORDER, rows };
+    let sheet = Sheet { name: ORDER_SHEET, columns: PAYMENT_ORDER_COLUMNS, rows };
     Form {
         totals, notes, marks: &[Mark::Confirm, Mark::Pay], ..Form::new("跨省共济清算付款单", sheet)
     }
@@ -394,12 +394,12 @@ mod tests {
         for fen in [0, 1_234_567_890, -12_345_678_901, yuan::MAX_NUMERIC_FEN, -largest] {
             let rows = vec![vec![text("河南省"), Cell::Money(1), Cell::Money(fen)]];
             let totals = vec![vec![text("合计"), Cell::Money(fen), Cell::Money(1)]];
-            let sheet = Sheet { name: "", columns: COVER, rows };
+            let sheet = Sheet { name: "", columns: COVER_COLUMNS, rows };
             let form = Form { totals, ..Form::new("", sheet) };
             let min_width = yuan::format_grouped(fen).len() + 2;
             let widths = form.widths();
             assert!(widths[1..3].iter().all(|width| usize::from(*width) >= min_width), "{fen}: {widths:?}");
-            assert_eq!(widths[3], COVER[3].width, "other columns stay as they are");
+            assert_eq!(widths[3], COVER_COLUMNS[3].width, "other columns stay as they are");
         }
     }
 }

@@ -48,7 +48,7 @@ mod workbook;
 #[cfg(test)]
 mod tests;
 
-use crate::columns::DETAILS;
+use crate::columns::DETAIL_COLUMNS;
 use check::CheckItem;
 use data::{CrossBorder, StatementData};
 use details::MovementTotals;
@@ -103,7 +103,8 @@ impl StatementWriter {
     pub fn create(data: StatementData, dir: &Path) -> Result<StatementWriter, CliError> {
         std::fs::create_dir_all(dir).map_err(|error| io_error("make", dir, &error))?;
         let draft = Draft::create(dir, format!("{}-details.csv", data.file_stem()))?;
-        let details = CsvWriter::new(draft, DETAILS).map_err(|error| io_error("write", dir, &error))?;
+        let details =
+            CsvWriter::new(draft, DETAIL_COLUMNS).map_err(|error| io_error("write", dir, &error))?;
         Ok(StatementWriter {
             dir: dir.to_owned(),
             max_detail_rows: workbook::MAX_DETAIL_ROWS,
@@ -155,7 +156,7 @@ impl StatementWriter {
         let detail_rows = if totals.rows > max_detail_rows {
             workbook::Details::Elsewhere(details.name.clone())
         } else {
-            workbook::Details::Rows(Box::new(reopen(&details)?))
+            workbook::Details::Rows(Box::new(reopen_details(&details)?))
         };
         let mut workbook = write_workbook(&dir, &data, &pairs, payees_form, check_sheet, detail_rows)?;
         files.push(workbook.finish()?);
@@ -212,7 +213,7 @@ fn write_workbook(
     let mut draft = Draft::create(dir, format!("{}.xlsx", data.file_stem()))?;
 
     // The order of the sheets never changes, because programs find them by their position.
-    let mut before_details = vec![forms::cover(data, pairs), forms::pairs(data, pairs)];
+    let mut before_details = vec![forms::cover_form(data, pairs), forms::pairs(data, pairs)];
     let mut after_details = vec![forms::check(check)];
     if data.closed.is_some() {
         before_details.push(forms::lines(data, pairs));
@@ -227,8 +228,8 @@ fn write_workbook(
 }
 
 /// Opens the details that were just written.
-fn reopen(details: &Draft) -> Result<TableReader, CliError> {
+fn reopen_details(details: &Draft) -> Result<TableReader, CliError> {
     let file = File::open(&details.part.path).map_err(|error| details.write_error(&error))?;
-    TableReader::open(&Input::from(file), &Kind { columns: DETAILS, key: &[&["row"]], ..Kind::PLAIN })
+    TableReader::open(&Input::from(file), &Kind { columns: DETAIL_COLUMNS, key: &[&["row"]], ..Kind::PLAIN })
         .map_err(|error| details.write_error(&io::Error::other(error)))
 }

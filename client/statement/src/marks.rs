@@ -196,7 +196,7 @@ fn read_line(reader: &TableReader, orders: &mut [orders::Order]) -> Result<Optio
 
 fn read_mark(reader: &TableReader) -> Result<Option<MarkEntry>, String> {
     let row = reader.line();
-    let number = reader.typed_text("number")?;
+    let number = reader.free_text("number")?;
     if reader.cell("mark")?.is_empty() {
         let part = partial_payment(reader)?;
         if !number.is_empty() {

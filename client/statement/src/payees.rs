@@ -115,7 +115,7 @@ pub struct Dues {
 }
 
 /// The columns from `rows` to `recovered`, summed over `totals`.
-fn amounts<'a>(totals: impl Iterator<Item = &'a Total> + Clone) -> [Cell; 7] {
+fn amount_cells<'a>(totals: impl Iterator<Item = &'a Total> + Clone) -> [Cell; 7] {
     let sum = |part: fn(&Total) -> i128| Cell::Money(totals.clone().map(part).sum());
     [
         Cell::Count(totals.clone().map(|total| total.rows).sum()),
@@ -128,7 +128,7 @@ fn amounts<'a>(totals: impl Iterator<Item = &'a Total> + Clone) -> [Cell; 7] {
     ]
 }
 
-fn cases(total: &Total) -> Cell {
+fn case_numbers_cell(total: &Total) -> Cell {
     let more = (total.cases.len() > MAX_CASES).then_some("…");
     let listed: Vec<&str> = total.cases.iter().map(String::as_str).take(MAX_CASES).chain(more).collect();
     if listed.is_empty() { Cell::Blank } else { text(listed.join("；")) }
@@ -224,8 +224,8 @@ impl Payees {
                 payee.institution.map_or(Cell::Blank, |code| text(code.as_str().to_owned())),
                 payee.premium.map_or(Cell::Blank, |premium| text(words::usage(premium))),
             ];
-            row.extend(amounts([total].into_iter()));
-            row.extend([cases(total), Cell::Money(total.recovered_since)]);
+            row.extend(amount_cells([total].into_iter()));
+            row.extend([case_numbers_cell(total), Cell::Money(total.recovered_since)]);
             row.extend([total.suspension.clone().map_or(Cell::Blank, text), Cell::Money(total.debt)]);
             row
         });
@@ -242,7 +242,7 @@ impl Payees {
         };
         let total = |label: &'static str, is_premium: bool| {
             let mut row = vec![text(label), Cell::Blank, Cell::Blank, Cell::Blank];
-            row.extend(amounts(of_kind(is_premium)));
+            row.extend(amount_cells(of_kind(is_premium)));
             let recovered_since = of_kind(is_premium).map(|total| total.recovered_since).sum();
             let debt = of_kind(is_premium).map(|total| total.debt).sum();
             row.extend([Cell::Blank, Cell::Money(recovered_since), Cell::Blank, Cell::Money(debt)]);

@@ -13,7 +13,7 @@ const PAGE_ROWS: u32 = 1_000;
 
 /// What the rows of a ranking are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Ranking {
+pub enum RankingKind {
     /// Institutions, by their growth.
     Growth,
     /// Institutions, by their amount.
@@ -28,15 +28,15 @@ pub enum Ranking {
     Deceased,
 }
 
-impl Ranking {
+impl RankingKind {
     /// All, in the order of the report.
-    pub const ALL: [Ranking; 6] = [
-        Ranking::Growth,
-        Ranking::Institution,
-        Ranking::Beneficiary,
-        Ranking::Donor,
-        Ranking::Clerk,
-        Ranking::Deceased,
+    pub const ALL: [RankingKind; 6] = [
+        RankingKind::Growth,
+        RankingKind::Institution,
+        RankingKind::Beneficiary,
+        RankingKind::Donor,
+        RankingKind::Clerk,
+        RankingKind::Deceased,
     ];
 
     /// Its name for programs.
@@ -47,11 +47,11 @@ impl Ranking {
     /// The row that `part` counts towards, if any.
     pub fn row_of(self, part: &AidPart) -> Option<&str> {
         let name = match self {
-            Ranking::Growth | Ranking::Institution => &part.institution,
-            Ranking::Deceased if !part.after_death => return None,
-            Ranking::Beneficiary | Ranking::Deceased => &part.beneficiary,
-            Ranking::Donor => &part.donor,
-            Ranking::Clerk => &part.staff,
+            RankingKind::Growth | RankingKind::Institution => &part.institution,
+            RankingKind::Deceased if !part.after_death => return None,
+            RankingKind::Beneficiary | RankingKind::Deceased => &part.beneficiary,
+            RankingKind::Donor => &part.donor,
+            RankingKind::Clerk => &part.staff,
         };
         (!name.is_empty()).then_some(name)
     }
@@ -60,7 +60,7 @@ impl Ranking {
     /// fluctuations.
     fn weight(self, Amounts { fen, previous_fen }: Amounts) -> i128 {
         let growth = (fen - previous_fen).max(0);
-        if self == Ranking::Growth { growth.saturating_mul(growth) / fen.max(1) } else { fen }
+        if self == RankingKind::Growth { growth.saturating_mul(growth) / fen.max(1) } else { fen }
     }
 }
 
@@ -110,7 +110,7 @@ pub struct Rankings {
     /// All aid that the reader may see.
     pub total: Amounts,
     /// The first rows of each ranking.
-    pub rows: BTreeMap<Ranking, Vec<Row>>,
+    pub rows: BTreeMap<RankingKind, Vec<Row>>,
     fen_by_day: BTreeMap<String, i128>,
 }
 
@@ -143,10 +143,10 @@ impl Rankings {
     pub async fn read(client: &Client, month: Month, count: usize) -> Result<Rankings, Error> {
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
         let keys = |part: &AidPart| {
-            Ranking::ALL.map(|ranking| ranking.row_of(part).map(|name| hasher.hash_one(name)))
+            RankingKind::ALL.map(|ranking| ranking.row_of(part).map(|name| hasher.hash_one(name)))
         };
         let mut report = Rankings::default();
-        let mut sums = Ranking::ALL.map(|_| HashMap::<u64, Amounts>::new());
+        let mut sums = RankingKind::ALL.map(|_| HashMap::<u64, Amounts>::new());
         let add_present = |part: &AidPart, fen| {
             for (sums, key) in sums.iter_mut().zip(keys(part)) {
                 key.into_iter().for_each(|key| sums.entry(key).or_default().fen += fen);
@@ -160,7 +160,7 @@ impl Rankings {
         };
         read_aid(client, month.previous(), add_previous).await?;
 
-        let mut leaders: Vec<_> = Ranking::ALL
+        let mut leaders: Vec<_> = RankingKind::ALL
             .into_iter()
             .zip(sums)
             .map(|(ranking, sums)| leaders(ranking, &sums, count))
@@ -168,7 +168,7 @@ impl Rankings {
         let describe = |part: &AidPart, fen| {
             report.total.fen += fen;
             *report.fen_by_day.entry(part.day.clone()).or_default() += fen;
-            for (ranking, rows) in Ranking::ALL.into_iter().zip(&mut leaders) {
+            for (ranking, rows) in RankingKind::ALL.into_iter().zip(&mut leaders) {
                 let Some(name) = ranking.row_of(part) else { continue };
                 let Some(row) = rows.get_mut(&hasher.hash_one(name)) else { continue };
                 name.clone_into(&mut row.name);
@@ -184,7 +184,7 @@ impl Rankings {
             }
         };
         read_aid(client, month, describe).await?;
-        for (ranking, rows) in Ranking::ALL.into_iter().zip(leaders) {
+        for (ranking, rows) in RankingKind::ALL.into_iter().zip(leaders) {
             let mut rows: Vec<Row> =
                 rows.into_values().filter(|row| ranking.weight(row.amounts) > 0).collect();
             rows.sort_by_cached_key(|row| (Reverse(ranking.weight(row.amounts)), row.name.clone()));
@@ -209,7 +209,7 @@ impl Rankings {
 }
 
 /// The `count` rows with the greatest weights, with only their previous amounts filled in.
-fn leaders(ranking: Ranking, sums: &HashMap<u64, Amounts>, count: usize) -> HashMap<u64, Row> {
+fn leaders(ranking: RankingKind, sums: &HashMap<u64, Amounts>, count: usize) -> HashMap<u64, Row> {
     let mut greatest = BinaryHeap::new();
     for (key, amounts) in sums {
         greatest.push(Reverse((ranking.weight(*amounts), *key)));

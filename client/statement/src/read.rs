@@ -100,7 +100,7 @@ struct MonthObligations {
 }
 
 /// The identity of the ledger from which a statement is read.
-struct Origin {
+struct LedgerIdentity {
     cluster: String,
     state_digest: StateDigest,
 }
@@ -190,9 +190,9 @@ impl MonthReader {
             Some(period) => Some(self.closed_month(period, &obligations).await?),
             None => None,
         };
-        let position = self.position().await?;
+        let position = self.cross_border_totals().await?;
         let is_consistent = self.read_indexes.is_none_or(Span::is_single);
-        let Origin { cluster, state_digest } = self.origin().await?;
+        let LedgerIdentity { cluster, state_digest } = self.ledger_identity().await?;
         Ok(StatementData {
             month: self.month,
             owner: self.owner,
@@ -232,7 +232,7 @@ impl MonthReader {
                 // In an open month, skip movements that came after the sums were read. The next statement has
                 // them.
                 let is_read = data.closed.is_some() || movement.position.index <= data.read_indexes.last;
-                if is_read && self.concerns(movement.payer, movement.payee) {
+                if is_read && self.involves_owner(movement.payer, movement.payee) {
                     statement.write_movement(&movement)?;
                 }
             }
@@ -254,7 +254,7 @@ impl MonthReader {
     }
 
     /// True if the payer or the payee belongs to the owner. Older nodes do not filter by area themselves.
-    fn concerns(&self, payer: Area, payee: Area) -> bool {
+    fn involves_owner(&self, payer: Area, payee: Area) -> bool {
         self.owner.contains(payer) || self.owner.contains(payee)
     }
 
@@ -277,7 +277,7 @@ impl MonthReader {
                 let Obligation { payer, payee, usage, record } = obligation;
                 found.digest = found.digest.plus(record.digest(month, payer, payee, usage));
                 found.count += 1;
-                if self.concerns(payer, payee) {
+                if self.involves_owner(payer, payee) {
                     found.own.push(obligation);
                 }
             }
@@ -308,12 +308,12 @@ impl MonthReader {
                 closed.add(line).ok_or_else(|| invalid("an invalid clearing line"))?;
             }
         }
-        closed.lines.retain(|line| self.concerns(line.payer, line.payee));
+        closed.lines.retain(|line| self.involves_owner(line.payer, line.payee));
         Ok(closed)
     }
 
     /// The payables and receivables of the province across its border.
-    async fn position(&mut self) -> Result<CrossBorder, BuildError> {
+    async fn cross_border_totals(&mut self) -> Result<CrossBorder, BuildError> {
         let positions = self.client.positions(self.month()).await?;
         self.note_read_index(positions.index);
         let code = self.province();
@@ -326,11 +326,14 @@ impl MonthReader {
 
     /// The cluster's id, and a digest of the state. It is the digest at the last read index if the node still
     /// has it, or else the newest one. An area gets none.
-    async fn origin(&self) -> Result<Origin, BuildError> {
+    async fn ledger_identity(&self) -> Result<LedgerIdentity, BuildError> {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         if self.owner.area.is_some() {
             let server = self.json("/v1/server").await?;
-            return Ok(Origin { cluster: text(&server["cluster"]), state_digest: StateDigest::default() });
+            return Ok(LedgerIdentity {
+                cluster: text(&server["cluster"]),
+                state_digest: StateDigest::default(),
+            });
         }
 
         // The index 0 asks for the newest digest.
@@ -344,7 +347,7 @@ impl MonthReader {
         let node = &status["nodes"][0];
         let index = text(&node["digest_index"]).parse().unwrap_or_default();
         let state_digest = StateDigest { hex: text(&node["digest"]), index };
-        Ok(Origin { cluster: text(&status["cluster"]), state_digest })
+        Ok(LedgerIdentity { cluster: text(&status["cluster"]), state_digest })
     }
 
     /// Sends a GET to the HTTP API. Unlike a generated client on the bare channel, this tells the node which

@@ -1,6 +1,6 @@
 //! The summary of a statement: payables and receivables by pairs of areas, and by province.
 
-use crate::columns::SUMMARY;
+use crate::columns::SUMMARY_COLUMNS;
 use crate::data::{ClearingLine, Parties, StatementData, Turnover};
 use crate::words::{self, Direction};
 use ledger::state::Use;
@@ -22,7 +22,7 @@ pub struct AreaPair {
     /// The amount that our area is owed.
     pub receivable: Side,
     /// The net amount of each use. They add up to the total net amount.
-    pub by_use: [i128; USES],
+    pub by_use: [i128; USE_COUNT],
 }
 
 /// One direction of a pair, in fen.
@@ -34,7 +34,7 @@ pub struct Side {
     pub line: Option<ClearingLine>,
 }
 
-const USES: usize = Use::ALL.len();
+const USE_COUNT: usize = Use::ALL.len();
 
 impl AreaPair {
     /// True if both areas belong to the province whose statement it is. The statement of an area has no such
@@ -86,7 +86,7 @@ struct PairKey {
 
 /// All pairs with anything to settle. Those with other provinces come first, ordered by our area and theirs.
 pub fn pairs(data: &StatementData) -> Vec<AreaPair> {
-    let mut nets: BTreeMap<Parties, [i128; USES]> = BTreeMap::new();
+    let mut nets: BTreeMap<Parties, [i128; USE_COUNT]> = BTreeMap::new();
     for obligation in &data.obligations {
         let net = nets.entry(Parties { payer: obligation.payer, payee: obligation.payee }).or_default();
         net[use_index(obligation.usage)] += Turnover::of(obligation).net();
@@ -162,7 +162,7 @@ pub fn summary(data: &StatementData, pairs: &[AreaPair]) -> Sheet {
         row.push(text(disputes.join("；")));
         row
     };
-    Sheet { name: "summary", columns: SUMMARY, rows: pairs.iter().map(row).collect() }
+    Sheet { name: "summary", columns: SUMMARY_COLUMNS, rows: pairs.iter().map(row).collect() }
 }
 
 /// The status of a clearing line. Empty for an open month, and if nothing is owed.

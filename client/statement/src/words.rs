@@ -56,10 +56,10 @@ impl Direction {
 }
 
 /// The state of a line that may be paid.
-pub const CONFIRMED: &str = "双方已确认";
+pub const CONFIRMED_LABEL: &str = "双方已确认";
 
 /// The reason of a dispute.
-pub fn dispute(reason: DisputeReason) -> &'static str {
+pub fn dispute_reason_label(reason: DisputeReason) -> &'static str {
     match reason {
         DisputeReason::SumDiffers => "金额不符",
         DisputeReason::SettlementUnknown => "结算不明",

@@ -5,7 +5,7 @@
 
 use crate::data::StatementData;
 use crate::details::workbook_columns;
-use crate::forms::{ColumnGroup, Form, PRINTED_COLUMNS};
+use crate::forms::{ColumnGroup, Form, PRINTED_COLUMN_COUNT};
 use crate::words;
 use anyhow::{Error, Result};
 use rust_xlsxwriter::{
@@ -52,7 +52,7 @@ pub fn write(
     details: Details,
     trailing_forms: &[Form],
 ) -> Result<()> {
-    let mut book = empty_book(&properties(data, "跨省共济清算对账单")?)?;
+    let mut book = empty_workbook(&properties(data, "跨省共济清算对账单")?)?;
     let styles = Styles::new();
     for form in forms {
         write_form(book.add_worksheet(), data, &styles, form)?;
@@ -65,7 +65,7 @@ pub fn write(
     match details {
         Details::Rows(mut reader) => {
             while let Some(cells) = reader.next_cells(&columns).map_err(Error::msg)? {
-                writer.write_row(&cells, Variant::Row)?;
+                writer.write_row(&cells, SheetRegion::Row)?;
             }
         }
         Details::Elsewhere(file) => {
@@ -83,7 +83,7 @@ pub fn write(
 
 /// Writes a workbook with a single sheet.
 pub fn write_single_sheet(out: impl Write + Send, data: &StatementData, form: &Form) -> Result<()> {
-    let mut book = empty_book(&properties(data, form.title)?)?;
+    let mut book = empty_workbook(&properties(data, form.title)?)?;
     write_form(book.add_worksheet(), data, &Styles::new(), form)?;
     Ok(book.save_to_writer(out)?)
 }
@@ -96,13 +96,13 @@ pub fn write_list(
     form: &Form,
     rows: impl Iterator<Item = Vec<Cell>>,
 ) -> Result<()> {
-    let mut book = empty_book(&DocProperties::new().set_title(form.title).set_author("gongji"))?;
+    let mut book = empty_workbook(&DocProperties::new().set_title(form.title).set_author("gongji"))?;
     let styles = Styles::new();
     let sheet = book.set_tempdir(dir)?.add_worksheet_with_constant_memory()?;
     let mut writer = SheetWriter::new(sheet, subject, &styles, form, form.sheet.columns)?;
     writer.set_widths(&form.widths())?;
     for row in rows {
-        writer.write_row(&row, Variant::Row)?;
+        writer.write_row(&row, SheetRegion::Row)?;
     }
     writer.finish_rows()?;
     writer.finish()?;
@@ -117,7 +117,7 @@ fn properties(data: &StatementData, title: &str) -> Result<DocProperties> {
     Ok(DocProperties::new().set_title(title).set_author("gongji").set_creation_datetime(&created))
 }
 
-fn empty_book(properties: &DocProperties) -> Result<Workbook> {
+fn empty_workbook(properties: &DocProperties) -> Result<Workbook> {
     let mut book = Workbook::new();
     book.set_properties(properties);
     // The default size of cells in a Chinese Excel.
@@ -140,11 +140,11 @@ fn write_form(sheet: &mut Worksheet, data: &StatementData, styles: &Styles, form
     let mut writer = SheetWriter::new(sheet, &subject(data), styles, form, form.sheet.columns)?;
     writer.set_widths(&form.widths())?;
     for row in &form.sheet.rows {
-        writer.write_row(row, Variant::Row)?;
+        writer.write_row(row, SheetRegion::Row)?;
     }
     writer.finish_rows()?;
     for row in &form.totals {
-        writer.write_row(row, Variant::Total)?;
+        writer.write_row(row, SheetRegion::Total)?;
     }
     if writer.is_signed() {
         writer.write_signatures()?;
@@ -154,7 +154,7 @@ fn write_form(sheet: &mut Worksheet, data: &StatementData, styles: &Styles, form
 
 /// The part of a sheet in which a cell lies.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Variant {
+enum SheetRegion {
     Row,
     Total,
     /// A column for programs, to the right of the printed ones.
@@ -162,23 +162,23 @@ enum Variant {
 }
 
 /// The format of one type of cell in each part of a sheet.
-struct Variants {
+struct RegionFormats {
     row: Format,
     total: Format,
     unprinted: Format,
 }
 
-impl Variants {
-    fn new(format: Format) -> Variants {
+impl RegionFormats {
+    fn new(format: Format) -> RegionFormats {
         let row = format.clone().set_border(FormatBorder::Thin);
-        Variants { total: row.clone().set_bold(), unprinted: format.set_font_color(Color::Gray), row }
+        RegionFormats { total: row.clone().set_bold(), unprinted: format.set_font_color(Color::Gray), row }
     }
 
-    fn get(&self, variant: Variant) -> &Format {
+    fn get(&self, variant: SheetRegion) -> &Format {
         match variant {
-            Variant::Row => &self.row,
-            Variant::Total => &self.total,
-            Variant::Unprinted => &self.unprinted,
+            SheetRegion::Row => &self.row,
+            SheetRegion::Total => &self.total,
+            SheetRegion::Unprinted => &self.unprinted,
         }
     }
 }
@@ -190,14 +190,14 @@ struct Styles {
     stamp: Format,
     /// For texts that take several lines.
     long: Format,
-    words: Variants,
-    id: Variants,
-    typed: Variants,
-    money: Variants,
-    large: Variants,
-    count: Variants,
-    day: Variants,
-    entry: Variants,
+    words: RegionFormats,
+    id: RegionFormats,
+    typed: RegionFormats,
+    money: RegionFormats,
+    large: RegionFormats,
+    count: RegionFormats,
+    day: RegionFormats,
+    entry: RegionFormats,
 }
 
 impl Styles {
@@ -206,7 +206,7 @@ impl Styles {
             || Format::new().set_font_name(FONT).set_font_size(11).set_align(FormatAlign::VerticalCenter);
 
         let head = plain().set_bold().set_text_wrap().set_align(FormatAlign::Center);
-        let mut entry = Variants::new(plain().set_indent(1).set_num_format("@"));
+        let mut entry = RegionFormats::new(plain().set_indent(1).set_num_format("@"));
         entry.row = entry.row.set_background_color(ENTRY_COLOR);
         Styles {
             title: plain().set_font_size(18).set_bold().set_align(FormatAlign::Center),
@@ -214,19 +214,21 @@ impl Styles {
             head: head.set_background_color(HEADING_COLOR).set_border(FormatBorder::Thin),
             stamp: plain().set_align(FormatAlign::Top),
             long: plain().set_indent(1).set_text_wrap().set_border(FormatBorder::Thin),
-            words: Variants::new(plain().set_indent(1).set_shrink()),
-            id: Variants::new(plain().set_indent(1).set_shrink().set_num_format("@")),
-            typed: Variants::new(plain().set_indent(1).set_num_format("@")),
+            words: RegionFormats::new(plain().set_indent(1).set_shrink()),
+            id: RegionFormats::new(plain().set_indent(1).set_shrink().set_num_format("@")),
+            typed: RegionFormats::new(plain().set_indent(1).set_num_format("@")),
             // The underscore leaves room at the right.
-            money: Variants::new(plain().set_shrink().set_num_format("#,##0.00_ ;[Red]-#,##0.00_ ")),
-            large: Variants::new(plain().set_shrink().set_num_format("@_ ").set_align(FormatAlign::Right)),
-            count: Variants::new(plain().set_num_format("#,##0")),
-            day: Variants::new(plain().set_num_format("yyyy-mm-dd").set_align(FormatAlign::Center)),
+            money: RegionFormats::new(plain().set_shrink().set_num_format("#,##0.00_ ;[Red]-#,##0.00_ ")),
+            large: RegionFormats::new(
+                plain().set_shrink().set_num_format("@_ ").set_align(FormatAlign::Right),
+            ),
+            count: RegionFormats::new(plain().set_num_format("#,##0")),
+            day: RegionFormats::new(plain().set_num_format("yyyy-mm-dd").set_align(FormatAlign::Center)),
             entry,
         }
     }
 
-    fn of(&self, kind: ColumnType) -> &Variants {
+    fn of(&self, kind: ColumnType) -> &RegionFormats {
         match kind {
             ColumnType::Id | ColumnType::Document => &self.id,
             ColumnType::Words | ColumnType::Remarks => &self.words,
@@ -272,8 +274,8 @@ impl<'a> SheetWriter<'a> {
     }
 
     /// True for the check page, whose few columns have long texts.
-    fn is_check(&self) -> bool {
-        self.columns.len() < PRINTED_COLUMNS
+    fn is_check_page(&self) -> bool {
+        self.columns.len() < PRINTED_COLUMN_COUNT
     }
 
     fn last_printed_column(&self) -> u16 {
@@ -286,7 +288,7 @@ impl<'a> SheetWriter<'a> {
 
     /// True if the texts of a column may take several lines.
     fn wraps_text(&self, kind: ColumnType) -> bool {
-        self.is_check() || kind == ColumnType::Remarks
+        self.is_check_page() || kind == ColumnType::Remarks
     }
 
     /// Writes the title, the subject and the headings, and sets the sheet up for printing.
@@ -335,7 +337,7 @@ impl<'a> SheetWriter<'a> {
 
     fn set_up_printing(&mut self) -> Result<(), XlsxError> {
         const ANY_NUMBER_OF_PAGES: u16 = 0;
-        let pages_tall = if self.is_check() { 1 } else { ANY_NUMBER_OF_PAGES };
+        let pages_tall = if self.is_check_page() { 1 } else { ANY_NUMBER_OF_PAGES };
         // A sheet without signatures below its rows is signed in the footer of each page.
         let signatures = if self.is_signed() {
             ""
@@ -358,14 +360,14 @@ impl<'a> SheetWriter<'a> {
         Ok(())
     }
 
-    fn write_row(&mut self, cells: &[Cell], variant: Variant) -> Result<()> {
+    fn write_row(&mut self, cells: &[Cell], variant: SheetRegion) -> Result<()> {
         let long = cells.iter().zip(self.columns).filter(|(_, column)| self.wraps_text(column.kind));
         if let Some(lines) = long.map(|(cell, column)| line_count(cell, column.width)).max() {
             self.sheet.set_row_height(self.next_row, ROW_HEIGHT * f64::from(lines.max(1)))?;
         }
         for (index, column) in (0..).zip(self.columns) {
             let cell = cells.get(usize::from(index)).unwrap_or(&Cell::Blank);
-            let variant = if index > self.last_printed_column() { Variant::Unprinted } else { variant };
+            let variant = if index > self.last_printed_column() { SheetRegion::Unprinted } else { variant };
             self.write_cell(index, column.kind, cell, variant)?;
         }
         self.next_row += 1;
@@ -377,7 +379,7 @@ impl<'a> SheetWriter<'a> {
         index: u16,
         kind: ColumnType,
         write_cell: &Cell,
-        variant: Variant,
+        variant: SheetRegion,
     ) -> Result<(), XlsxError> {
         let styles = self.styles;
         let style = if self.wraps_text(kind) { &styles.long } else { styles.of(kind).get(variant) };
@@ -396,7 +398,7 @@ impl<'a> SheetWriter<'a> {
                 }
             }
             // A printed cell stays empty where nothing is owed.
-            Cell::Money(0) | Cell::Blank if variant != Variant::Unprinted => {
+            Cell::Money(0) | Cell::Blank if variant != SheetRegion::Unprinted => {
                 sheet.write_blank(row, index, style)?
             }
             Cell::Blank => return Ok(()),

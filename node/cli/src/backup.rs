@@ -35,7 +35,7 @@ pub use verify::verify;
 use program::CliError;
 
 /// The name prefix of the scratch folders for test restores.
-const SCRATCH_NAME: &str = "gongji-verify";
+const SCRATCH_DIR_PREFIX: &str = "gongji-verify";
 
 /// Runs blocking file work on another thread.
 async fn blocking<T: Send + 'static>(

@@ -28,7 +28,7 @@ use std::time::Duration;
 const MIN_DEFAULT_ELECTION_HEARTBEATS: u32 = 3;
 const MIN_LOG_CHUNK_BYTES: u64 = 1 << 20;
 /// The settings that are counts with a lower limit.
-const MIN_COUNTS: [(&str, u64); 3] =
+const COUNT_SETTING_MINIMUMS: [(&str, u64); 3] =
     [("raft.snapshot_entries", 1), ("state.checkpoint_transactions", 1_000), ("state.snapshots_kept", 2)];
 /// The number of wrong letters up to which an environment variable counts as a misspelt setting.
 const MAX_MISSPELT_LETTERS: usize = 2;
@@ -165,7 +165,7 @@ impl Config {
     fn check_formats(&self) -> Result<(), CliError> {
         for key in KEYS {
             if let Some(value) = self.get(key.name) {
-                check_format(key, &value.text).map_err(|what| self.invalid(key.name, what))?;
+                check_format(key, &value.text).map_err(|what| self.invalid_value_error(key.name, what))?;
             }
         }
         Ok(())
@@ -174,18 +174,20 @@ impl Config {
     fn check_limits(&self) -> Result<(), CliError> {
         for name in ["raft.heartbeat", "state.scrub"] {
             if self.duration(name).is_zero() {
-                return Err(self.invalid(name, tr!("must be longer than 0")));
+                return Err(self.invalid_value_error(name, tr!("must be longer than 0")));
             }
         }
         if self.election() < self.duration("raft.heartbeat") * 2 {
-            return Err(self.invalid("raft.election", tr!("must be at least twice raft.heartbeat")));
+            return Err(
+                self.invalid_value_error("raft.election", tr!("must be at least twice raft.heartbeat"))
+            );
         }
         if self.size("raft.log_chunk") < MIN_LOG_CHUNK_BYTES {
-            return Err(self.invalid("raft.log_chunk", tr!("must be at least 1MiB")));
+            return Err(self.invalid_value_error("raft.log_chunk", tr!("must be at least 1MiB")));
         }
-        for (name, minimum) in MIN_COUNTS {
+        for (name, minimum) in COUNT_SETTING_MINIMUMS {
             if self.count(name) < minimum {
-                return Err(self.invalid(name, tr!("must be at least {least}", minimum)));
+                return Err(self.invalid_value_error(name, tr!("must be at least {least}", minimum)));
             }
         }
         Ok(())
@@ -198,7 +200,7 @@ impl Config {
         }
         let what = tr!("is more than the {}MiB that the machine or the cgroup allows", allowed >> 20);
         Err(self
-            .invalid("state.memory", what)
+            .invalid_value_error("state.memory", what)
             .next(tr!("remove the setting: the node then takes half of that")))
     }
 
@@ -218,12 +220,15 @@ impl Config {
         };
         let code = id / NODE_IDS_PER_PROVINCE;
         if province(code).is_none() {
-            return Err(self.invalid(setting, tr!("{} is not a province code (11, 12 … 65, 66)", code)));
+            return Err(
+                self.invalid_value_error(setting, tr!("{} is not a province code (11, 12 … 65, 66)", code))
+            );
         }
         if id.is_multiple_of(NODE_IDS_PER_PROVINCE) {
-            return Err(
-                self.invalid(setting, tr!("the last six digits, the incarnation, must be at least 1"))
-            );
+            return Err(self.invalid_value_error(
+                setting,
+                tr!("the last six digits, the incarnation, must be at least 1"),
+            ));
         }
         Ok(id)
     }
@@ -234,7 +239,9 @@ impl Config {
             [("province", id / NODE_IDS_PER_PROVINCE), ("incarnation", id % NODE_IDS_PER_PROVINCE)]
         {
             if self.optional_count(name).is_some_and(|number| number != part) {
-                return Err(self.invalid(name, tr!("does not match the node id, which is given, too")));
+                return Err(
+                    self.invalid_value_error(name, tr!("does not match the node id, which is given, too"))
+                );
             }
         }
         Ok(id)
@@ -247,7 +254,7 @@ impl Config {
         };
         let incarnation = self.optional_count("incarnation").unwrap_or(1);
         if !(1..NODE_IDS_PER_PROVINCE).contains(&incarnation) {
-            return Err(self.invalid("incarnation", tr!("must be from 1 to 999999")));
+            return Err(self.invalid_value_error("incarnation", tr!("must be from 1 to 999999")));
         }
         Ok(province.saturating_mul(NODE_IDS_PER_PROVINCE).saturating_add(incarnation))
     }
@@ -309,7 +316,7 @@ impl Config {
     }
 
     /// The error for a setting with an invalid value.
-    fn invalid(&self, name: &str, what: String) -> CliError {
+    fn invalid_value_error(&self, name: &str, what: String) -> CliError {
         let value = &self.values[name];
         invalid_value(name, &value.text, what)
             .because(tr!("given by {}", value.origin))
@@ -365,20 +372,20 @@ fn check_format(key: &Key, text: &str) -> Result<(), String> {
 
 /// Whether [`render`] says where each value comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Origins {
+pub enum OriginDisplay {
     Shown,
     Hidden,
 }
 
 /// Formats every setting that has a value, one on each line.
-pub fn render(config: &Config, origins: Origins) -> String {
+pub fn render(config: &Config, origins: OriginDisplay) -> String {
     let mut text = String::new();
     let width = KEYS.iter().map(|key| key.name.len()).max().unwrap_or(0);
     for key in KEYS {
         let Some(value) = config.get(key.name) else { continue };
         let literal =
             if key.kind == ValueKind::Count { value.text.clone() } else { format!("{:?}", value.text) };
-        text += &if origins == Origins::Shown {
+        text += &if origins == OriginDisplay::Shown {
             format!("{:width$} = {literal:20} # {}\n", key.name, value.origin)
         } else {
             format!("{:width$} = {literal}\n", key.name)

@@ -5,7 +5,7 @@ use crate::show;
 use client::trust::{NodeConnector, Purpose};
 use client::{Client, Keyring};
 use node::host::cause;
-use program::i18n::relayed::{CONNECTION, FIELD, STATUS};
+use program::i18n::relayed::{CONNECTION, FIELD_ERROR_TEXTS, STATUS};
 use program::{CliError, Exit, describe_client_error, exit_of};
 use proto::v1::cluster_client::ClusterClient;
 use proto::v1::query_client::QueryClient;
@@ -137,7 +137,7 @@ impl Connection {
     }
 
     /// A client for queries with large responses.
-    pub fn bulk_queries(&self) -> QueryClient<Channel> {
+    pub fn bulk_query_client(&self) -> QueryClient<Channel> {
         QueryClient::new(self.channel.clone()).max_decoding_message_size(MAX_RESPONSE_BYTES)
     }
 
@@ -200,7 +200,7 @@ impl Connection {
     }
 }
 
-fn rivals(address: &str) -> CliError {
+fn rival_clusters_error(address: &str) -> CliError {
     let what = tr!(
         "the cluster at {address} is running, and so is a restored copy of it at another address",
         address
@@ -225,7 +225,7 @@ pub async fn connect(nodes: &Nodes, purpose: Purpose) -> Result<Connection, CliE
     // An invalid address is reported by the loop below.
     let replaced = match nodes.client() {
         Ok(client) => match client.rival_address().await {
-            Some(address) => return Err(rivals(&address)),
+            Some(address) => return Err(rival_clusters_error(&address)),
             None => client.replaced_addresses().await,
         },
         Err(_) => Vec::new(),
@@ -450,7 +450,7 @@ pub fn status_error(status: &Status, address: &str, step: &str) -> CliError {
     if let Some((field, problem)) = proto::status::field_of(status)
         && !status.message().contains(&problem)
     {
-        error = error.because(tr!("{field}: {}", field, FIELD.translate(&problem)));
+        error = error.because(tr!("{field}: {}", field, FIELD_ERROR_TEXTS.translate(&problem)));
     }
     error
 }
@@ -465,7 +465,7 @@ fn status_message(status: &Status) -> String {
         return tr!(
             "{field}: {}",
             program::i18n::chinese(&field).unwrap_or(&field),
-            FIELD.translate(&problem)
+            FIELD_ERROR_TEXTS.translate(&problem)
         );
     }
     match proto::status::reason_of(status) {

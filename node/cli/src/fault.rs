@@ -3,7 +3,7 @@
 use node::host::cause::Cause;
 use node::host::fault::Fault;
 use program::CliError;
-use program::i18n::relayed::FAULT;
+use program::i18n::relayed::NODE_FAULT_TEXTS;
 use program::i18n::{chinese, is_chinese};
 use std::path::Path;
 
@@ -22,7 +22,7 @@ pub fn from_fault(fault: Fault) -> CliError {
     // The message may quote another fault, with its hint. That inner hint is more precise, so prefer it.
     let (english, hint) = english.split_once(HINT_SEPARATOR).unwrap_or((&english, &hint));
     let what = translate_fault(&fault).unwrap_or_else(|| english.to_owned());
-    CliError { exit: fault.exit_code(), what, why: Vec::new(), next: FAULT.translate(hint) }
+    CliError { exit: fault.exit_code(), what, why: Vec::new(), next: NODE_FAULT_TEXTS.translate(hint) }
 }
 
 /// Wraps a [`CliError`] for node functions whose error type must implement `From<Fault>`.
@@ -55,16 +55,20 @@ fn translate_fault(fault: &Fault) -> Option<String> {
         Fault::Io { step, path, source } => {
             tr!(
                 "{step} failed at {}: {source}",
-                FAULT.within(step)?,
+                NODE_FAULT_TEXTS.within(step)?,
                 path.display(),
-                FAULT.within(&source.to_string())?
+                NODE_FAULT_TEXTS.within(&source.to_string())?
             )
         }
         Fault::Corrupt { place, what, .. } => {
-            tr!("damaged data in {place}: {what}", place, FAULT.within(what)?)
+            tr!("damaged data in {place}: {what}", place, NODE_FAULT_TEXTS.within(what)?)
         }
         Fault::WrongDirectory { path, what, .. } => {
-            tr!("{} is not this node's data directory: {what}", path.display(), FAULT.within(what)?)
+            tr!(
+                "{} is not this node's data directory: {what}",
+                path.display(),
+                NODE_FAULT_TEXTS.within(what)?
+            )
         }
         Fault::InUse { path } => tr!("{} is in use by another process", path.display()),
         Fault::Diverged { index, ours, theirs } => {
@@ -88,14 +92,14 @@ fn translate_fault(fault: &Fault) -> Option<String> {
                 "listen for {whom} at {address} failed: {source}",
                 whom,
                 address,
-                FAULT.within(&source.to_string())?
+                NODE_FAULT_TEXTS.within(&source.to_string())?
             )
         }
         // The reason may be another fault.
         Fault::Stopped { reason } => {
-            tr!("the node stopped: {reason}", FAULT.within(reason.split(HINT_SEPARATOR).next()?)?)
+            tr!("the node stopped: {reason}", NODE_FAULT_TEXTS.within(reason.split(HINT_SEPARATOR).next()?)?)
         }
-        Fault::Config { what, .. } => FAULT.within(what)?,
+        Fault::Config { what, .. } => NODE_FAULT_TEXTS.within(what)?,
         Fault::Outdated { .. } => return None,
     })
 }

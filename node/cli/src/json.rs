@@ -5,12 +5,12 @@ use prost::Name;
 use serde_json::Value;
 
 /// Writes a message with all fields.
-pub fn with_defaults<M: Name>(message: &M) -> Value {
+pub fn to_json_with_defaults<M: Name>(message: &M) -> Value {
     JsonCodec::of(M::NAME).write(message)
 }
 
 /// Writes a message without fields that have their default.
-pub fn without_defaults<M: Name>(message: &M) -> Value {
+pub fn to_json_without_defaults<M: Name>(message: &M) -> Value {
     JsonCodec::of(M::NAME).write_compact(message)
 }
 

@@ -77,7 +77,7 @@ pub fn main() -> ExitCode {
         Ok(Ok(exit)) => exit.code(),
         Ok(Err(error)) => report(&error),
         Err(_) => match STDOUT_ERROR.get() {
-            Some(cause) => output_failed(cause.contains("Broken pipe"), cause),
+            Some(cause) => report_output_failure(cause.contains("Broken pipe"), cause),
             None => Exit::Bug.code(),
         },
     };
@@ -96,7 +96,7 @@ fn report(error: &anyhow::Error) -> u8 {
     if let Some(cause) = error.downcast_ref::<io::Error>()
         && matches!(cause.kind(), io::ErrorKind::BrokenPipe | io::ErrorKind::StorageFull)
     {
-        return output_failed(cause.kind() == io::ErrorKind::BrokenPipe, cause);
+        return report_output_failure(cause.kind() == io::ErrorKind::BrokenPipe, cause);
     }
     // An unexpected error is a bug, so the whole chain is shown.
     eprintln!("{}", tr!("error: {}", format!("{error:#}")));
@@ -105,7 +105,7 @@ fn report(error: &anyhow::Error) -> u8 {
 
 /// Reports that the output could not be written. If its reader has only exited, as in `gongji
 /// status | head -1`, nothing is reported. Returns the exit code.
-fn output_failed(is_broken_pipe: bool, cause: impl std::fmt::Display) -> u8 {
+fn report_output_failure(is_broken_pipe: bool, cause: impl std::fmt::Display) -> u8 {
     if is_broken_pipe {
         return BROKEN_PIPE_EXIT_CODE;
     }

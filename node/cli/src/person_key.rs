@@ -59,7 +59,10 @@ pub async fn check(key: &PersonKey, client: &Client) -> Result<(), CliError> {
 pub fn read_key(path: &Path) -> Result<PersonKey, CliError> {
     let file = read_private(path)?;
     if file.is_short {
-        show::warning(tr!("{}; the national agency should change it: docs/persons.md", too_short(path)));
+        show::warning(tr!(
+            "{}; the national agency should change it: docs/persons.md",
+            short_key_message(path)
+        ));
     }
     Ok(file.key)
 }
@@ -87,12 +90,12 @@ async fn has_persons(client: &Client) -> Result<bool, CliError> {
 pub fn read_new_key(path: &Path) -> Result<PersonKey, CliError> {
     let file = read_private(path)?;
     if file.is_short {
-        return Err(CliError::usage(too_short(path)).next("gongji person new-key --out FILE"));
+        return Err(CliError::usage(short_key_message(path)).next("gongji person new-key --out FILE"));
     }
     Ok(file.key)
 }
 
-fn too_short(path: &Path) -> String {
+fn short_key_message(path: &Path) -> String {
     tr!("the pseudonymisation key in {} is short enough to be guessed", path.display())
 }
 

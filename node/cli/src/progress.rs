@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 const PROGRESS_LINE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Shows the messages and the progress of reading a table on stderr.
-pub struct Terminal;
+pub struct TerminalObserver;
 
-impl Observer for Terminal {
+impl Observer for TerminalObserver {
     fn notice(&self, text: &str) {
         eprintln!("{text}");
     }

@@ -33,7 +33,7 @@ impl Output {
     /// Prints an API message as JSON for programs, or calls `print_table` for people.
     pub fn print<M: Name>(self, message: &M, print_table: impl FnOnce()) {
         match self {
-            Output::Json => line(json::with_defaults(message)),
+            Output::Json => line(json::to_json_with_defaults(message)),
             Output::Table => print_table(),
         }
     }
@@ -191,7 +191,7 @@ fn format_enum(name: &str, text: &str) -> String {
         return "a death was registered".to_owned();
     }
     // Longer prefixes come first, because one may begin with another.
-    const PREFIXES: [&str; 24] = [
+    const ENUM_PREFIXES: [&str; 24] = [
         "OBSTACLE_KIND_",
         "BILL_STATE_",
         "PAYMENT_STATE_",
@@ -218,7 +218,7 @@ fn format_enum(name: &str, text: &str) -> String {
         "REASON_",
     ];
     let field_prefix = format!("{}_", name.to_uppercase());
-    let mut prefixes = PREFIXES.into_iter().chain([field_prefix.as_str()]);
+    let mut prefixes = ENUM_PREFIXES.into_iter().chain([field_prefix.as_str()]);
     if text.chars().all(|c| c.is_ascii_uppercase() || c == '_')
         && let Some(rest) = prefixes.find_map(|prefix| text.strip_prefix(prefix))
     {

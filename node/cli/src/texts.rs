@@ -5,7 +5,9 @@ use crate::cli;
 use crate::config::keys::KEYS;
 use clap::Command;
 use node::wire::json::POOL;
-use program::i18n::relayed::{self, CONNECTION, FAULT, FIELD, NOTE, STATUS};
+use program::i18n::relayed::{
+    self, CONNECTION, FIELD_ERROR_TEXTS, NODE_FAULT_TEXTS, NODE_NOTE_TEXTS, STATUS,
+};
 use program::i18n::{PARTS, literals, placeholders};
 use prost_reflect::{Kind, MessageDescriptor};
 use proto::v1::Reason;
@@ -14,13 +16,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The messages that `query`, `verify`, `reconcile` and `feed` print field by field.
-const RECORDS: &str = "Person Balances Relation Payment Grant Institution Policy PolicyVersion Province Area TariffVersion Calendar \
+const PRINTED_MESSAGE_TYPES: &str = "Person Balances Relation Payment Grant Institution Policy PolicyVersion Province Area TariffVersion Calendar \
     Offer Application Booking Hold RefundRecord Case Period Fund Obligation ClearingLine ProvincePosition Result Decision ReconcileRow \
     FeedEvent Spendable AidPart Restore PersonKeys BillRecord BillRow RelationMoney";
 /// The sections of the catalogue whose texts do not appear verbatim in the workspace's sources.
-const FOREIGN_PARTS: [&str; 6] = ["clap", "system", "time", "voters", "issue", "values"];
+const EXTERNAL_CATALOGUE_PARTS: [&str; 6] = ["clap", "system", "time", "voters", "issue", "values"];
 /// Shell commands begin with these, and are not translated.
-const PROGRAMS: &str = "gongji systemctl sudo openssl chronyc getent mkdir fuser chmod ping dmesg iostat df ls ss cp cat head ulimit";
+const COMMAND_PREFIXES: &str = "gongji systemctl sudo openssl chronyc getent mkdir fuser chmod ping dmesg iostat df ls ss cp cat head ulimit";
 
 fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -155,7 +157,7 @@ fn headings() -> BTreeSet<String> {
 }
 
 /// The texts of a command and of all commands below it.
-fn help(command: &Command, found: &mut BTreeSet<String>) {
+fn collect_help_texts(command: &Command, found: &mut BTreeSet<String>) {
     let texts = [
         command.get_about(),
         command.get_long_about(),
@@ -168,7 +170,7 @@ fn help(command: &Command, found: &mut BTreeSet<String>) {
     // Skip the help of settings, to which the default and the variable are appended. `KEYS` has the bare
     // text.
     found.extend(texts.filter(|text| !KEYS.iter().any(|key| text.starts_with(key.help))));
-    command.get_subcommands().for_each(|command| help(command, found));
+    command.get_subcommands().for_each(|command| collect_help_texts(command, found));
 }
 
 /// The help of `gongji-bridge`: the doc comments of its arguments.
@@ -177,10 +179,11 @@ fn bridge_help() -> impl Iterator<Item = String> {
     source.lines().filter_map(|line| line.trim_start().strip_prefix("/// ")).map(str::to_owned)
 }
 
-/// The names of all fields of [`RECORDS`], and those values of their enumerations that are no reasons.
+/// The names of all fields of [`PRINTED_MESSAGE_TYPES`], and those values of their enumerations that are no
+/// reasons.
 fn fields() -> BTreeSet<String> {
     let message = |name: &str| POOL.get_message_by_name(&format!("gongji.v1.{name}")).expect("a message");
-    let mut open: Vec<MessageDescriptor> = RECORDS.split(' ').map(message).collect();
+    let mut open: Vec<MessageDescriptor> = PRINTED_MESSAGE_TYPES.split(' ').map(message).collect();
     let mut seen = BTreeSet::new();
     let mut names = BTreeSet::new();
     let mut values = BTreeSet::new();
@@ -210,7 +213,7 @@ fn strip_placeholder_names(text: &str) -> String {
 #[test]
 fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
     let mut wanted = templates();
-    help(&cli::command(), &mut wanted);
+    collect_help_texts(&cli::command(), &mut wanted);
     wanted.extend(bridge_help());
     wanted.extend(KEYS.iter().map(|key| key.help.to_owned()));
     wanted.extend(headings());
@@ -236,7 +239,7 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
                 .collect::<Vec<_>>()
         })
         .collect();
-    let ours = PARTS.iter().filter(|(part, _)| !FOREIGN_PARTS.contains(&part.as_str()));
+    let ours = PARTS.iter().filter(|(part, _)| !EXTERNAL_CATALOGUE_PARTS.contains(&part.as_str()));
     let mut unused: Vec<String> = ours.flat_map(|(_, texts)| texts.keys().cloned()).collect();
     unused.retain(|english| {
         !wanted.contains(english) && !libraries.contains(&strip_placeholder_names(english))
@@ -261,21 +264,25 @@ fn is_chinese(letter: char) -> bool {
 /// True for English words that are no command.
 fn is_english(text: &str) -> bool {
     relayed::is_english(text)
-        && !PROGRAMS.split(' ').any(|program| text.trim().split(' ').next() == Some(program))
+        && !COMMAND_PREFIXES.split(' ').any(|program| text.trim().split(' ').next() == Some(program))
 }
 
 /// True if a Chinese text has English words that are no command, no name and no value.
-fn is_mixed(text: &str) -> bool {
+fn has_english_in_chinese(text: &str) -> bool {
     let is_end = |letter: char| is_chinese(letter) || ";“”|".contains(letter);
     text.contains(is_chinese) && text.split(is_end).any(is_english)
 }
 
 #[test]
 fn no_english_stands_inside_a_chinese_sentence() {
-    assert!(is_mixed("第 2 行 of the file") && !is_mixed("运行 gongji cert show"));
+    assert!(
+        has_english_in_chinese("第 2 行 of the file") && !has_english_in_chinese("运行 gongji cert show")
+    );
     let catalogue = PARTS.iter().filter(|(part, _)| *part != "api").flat_map(|(_, texts)| texts.values());
-    let mut mixed: Vec<String> =
-        catalogue.map(|chinese| strip_placeholder_names(chinese)).filter(|text| is_mixed(text)).collect();
+    let mut mixed: Vec<String> = catalogue
+        .map(|chinese| strip_placeholder_names(chinese))
+        .filter(|text| has_english_in_chinese(text))
+        .collect();
     // A library's message may accidentally match the template of another message, and be half translated.
     let is_text = |text: &String| !text.contains(['\n', ';']) && !text.contains(is_chinese);
     for text in ["client/rust/src", "node/src", "node/host/src", "node/state/src", "node/wire/src"]
@@ -285,16 +292,16 @@ fn no_english_stands_inside_a_chinese_sentence() {
         let strings =
             text.match_indices('"').filter_map(|(offset, _)| leading_string(&text[offset..])).filter(is_text);
         for text in strings.map(|text| with_sample_values(&text)) {
-            let sources = [CONNECTION, FAULT, FIELD, NOTE, STATUS];
+            let sources = [CONNECTION, NODE_FAULT_TEXTS, FIELD_ERROR_TEXTS, NODE_NOTE_TEXTS, STATUS];
             let translations = sources.map(|source| program::i18n::in_chinese(|| source.translate(&text)));
-            mixed.extend(translations.into_iter().filter(|text| is_mixed(text)));
+            mixed.extend(translations.into_iter().filter(|text| has_english_in_chinese(text)));
         }
     }
     assert!(mixed.is_empty(), "{}", mixed.join("\n"));
 }
 
 /// Parses the handbook's glossary: each preferred term, with the synonyms to avoid.
-fn terms(handbook: &str) -> Vec<(&str, Vec<&str>)> {
+fn parse_glossary(handbook: &str) -> Vec<(&str, Vec<&str>)> {
     let rows = handbook.lines().filter(|line| line.starts_with('|')).skip(2);
     let cells = rows.map(|row| row.split('|').map(str::trim).collect::<Vec<_>>());
     cells.map(|cells| (cells[1], cells[3].split('，').filter(|word| !word.is_empty()).collect())).collect()
@@ -321,7 +328,7 @@ fn one_thing_has_one_word() {
     let sources =
         sources_of_crates(|manifest| has_translations(manifest) && !manifest.contains("name = \"gateway\""));
     texts.extend(sources.into_iter().filter(|text| !text.contains("\nkinds! {")));
-    let terms = terms(list);
+    let terms = parse_glossary(list);
     let mut found = Vec::new();
     assert!(terms.iter().any(|(_, others)| !others.is_empty()));
     for (known, others) in terms {
@@ -375,7 +382,7 @@ fn every_problem_of_a_field_can_be_shown_in_chinese() {
     problems.retain(|text| {
         program::i18n::in_chinese(|| {
             program::i18n::chinese(text).is_none()
-                && !FIELD.translate(&with_sample_values(text)).contains(is_chinese)
+                && !FIELD_ERROR_TEXTS.translate(&with_sample_values(text)).contains(is_chinese)
         })
     });
     assert!(problems.is_empty(), "client/program/src/i18n/zh.toml lacks these: {problems:#?}");
@@ -400,7 +407,7 @@ fn every_message_of_a_node_can_be_shown_in_chinese() {
     }
     assert!(messages.len() > 15, "{messages:?}");
     messages.retain(|text| {
-        program::i18n::in_chinese(|| STATUS.within(text).or_else(|| FIELD.within(text))).is_none()
+        program::i18n::in_chinese(|| STATUS.within(text).or_else(|| FIELD_ERROR_TEXTS.within(text))).is_none()
     });
     assert!(
         messages.is_empty(),

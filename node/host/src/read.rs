@@ -25,11 +25,11 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// The number of attempts for a file of which no other sector can be read. They take more than ten seconds.
 const WHOLE_FILE_ATTEMPTS: usize = 200;
 /// After a whole file was lost, other files get no extra attempts for this long.
-const KNOWN_BAD_TIME: Duration = Duration::from_secs(60);
+const NO_EXTRA_ATTEMPTS_PERIOD: Duration = Duration::from_secs(60);
 /// The number of nearby files that are tried. One readable file suffices, because others may be damaged too.
 const MAX_NEIGHBOURS: usize = 8;
 /// The number of folders above a file in which its neighbours are sought.
-const MAX_LEVELS: usize = 3;
+const MAX_PARENT_LEVELS: usize = 3;
 
 /// The last time at which a file has used up [`WHOLE_FILE_ATTEMPTS`].
 static LAST_LOST_FILE: Mutex<Option<Instant>> = Mutex::new(None);
@@ -71,7 +71,7 @@ pub fn read<T>(path: &Path, bytes: Range<u64>, mut attempt: impl FnMut() -> io::
         }
         // No time passes in a simulation, so waiting would change nothing there.
         let needs_no_wait =
-            is_simulated() || LAST_LOST_FILE.lock().is_some_and(|at| at.elapsed() < KNOWN_BAD_TIME);
+            is_simulated() || LAST_LOST_FILE.lock().is_some_and(|at| at.elapsed() < NO_EXTRA_ATTEMPTS_PERIOD);
         sector_failures += usize::from(needs_no_wait || has_readable_sector(path));
         if sector_failures == ATTEMPTS {
             return Err(io::Error::new(error.kind(), Unreadable(error)));
@@ -106,7 +106,7 @@ fn check_simulated(path: &Path, bytes: Range<u64>) -> io::Result<()> {
 /// its own, so parent folders are tried only if it has nothing else to read.
 fn has_readable_neighbour(path: &Path) -> bool {
     let Ok(own_offsets) = sample_offsets(path) else { return false };
-    for folder in path.ancestors().skip(1).take(MAX_LEVELS) {
+    for folder in path.ancestors().skip(1).take(MAX_PARENT_LEVELS) {
         if std::fs::read_dir(folder).is_err_and(|error| is_disk_error(&error)) {
             return false;
         }

@@ -18,8 +18,8 @@ static WAITING_THREADS: AtomicUsize = AtomicUsize::new(0);
 
 /// Runs work that may block, after moving this thread's tasks to another.
 pub fn run_blocking_in_place<T>(work: impl FnOnce() -> T) -> T {
-    struct Waiting;
-    impl Drop for Waiting {
+    struct WaitingThreadGuard;
+    impl Drop for WaitingThreadGuard {
         fn drop(&mut self) {
             WAITING_THREADS.fetch_sub(1, Ordering::Relaxed);
         }
@@ -28,7 +28,7 @@ pub fn run_blocking_in_place<T>(work: impl FnOnce() -> T) -> T {
         return work();
     }
     WAITING_THREADS.fetch_add(1, Ordering::Relaxed);
-    let _waiting = Waiting;
+    let _waiting = WaitingThreadGuard;
     tokio::task::block_in_place(work)
 }
 

@@ -5,7 +5,7 @@ mod prefetch;
 mod profile;
 
 pub use prefetch::{is_on_disk, prefetch_from_disk};
-pub use profile::Profile;
+pub use profile::TransactionProfile;
 
 use crate::codec;
 use crate::decision::{Answer, Outcome, Refusal};

@@ -53,17 +53,17 @@ mod sums;
 
 pub use report::{Audit, Finding, Invariant};
 pub use steps::{StateSource, audit_in_steps};
-pub use sums::{Worksheet, worksheet_cells};
+pub use sums::{Worksheet, worksheet_cell_count};
 
 use crate::id::Area;
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use crate::state::State;
-use sums::{Sums, Totals};
+use sums::{InMemoryTotals, WorksheetSums};
 
 /// Checks a whole state in memory.
 pub fn audit(mut state: &State) -> Audit {
-    let mut worksheet = alloc::vec![0; worksheet_cells(state) as usize]; // nodes have 64 bits
+    let mut worksheet = alloc::vec![0; worksheet_cell_count(state) as usize]; // nodes have 64 bits
     audit_in_steps(&mut state, &mut worksheet).expect("a state in memory never cancels the audit")
 }
 
@@ -71,8 +71,8 @@ pub fn audit(mut state: &State) -> Audit {
 struct Auditor<'a, 'b> {
     state: &'a State,
     audit: &'a mut Audit,
-    sums: &'a mut Sums<'b>,
-    totals: &'a mut Totals,
+    sums: &'a mut WorksheetSums<'b>,
+    totals: &'a mut InMemoryTotals,
 }
 
 fn signed(amount: Fen) -> i128 {
@@ -107,7 +107,7 @@ impl Auditor<'_, '_> {
         first == second || pool(first) == pool(second)
     }
 
-    fn were_open_between(&self, first: Area, second: Area, at: Stamp) -> bool {
+    fn was_aid_open_between(&self, first: Area, second: Area, at: Stamp) -> bool {
         first.province() == second.province() || self.was_open(first, at) && self.was_open(second, at)
     }
 }

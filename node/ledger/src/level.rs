@@ -142,7 +142,7 @@ pub const REFUND_HISTORY: u16 = 5;
 
 /// A province can say that its book does not cover the quotas of an account, which then stop paying (rule
 /// `outside-coverage`).
-pub const COVERAGE: u16 = 6;
+pub const UNCOVERED_QUOTAS: u16 = 6;
 
 /// A tick is due at the date of each changeover, so that ledger time passes it in an idle ledger, too (rule
 /// `outside-changeover`).
@@ -224,7 +224,7 @@ pub const SENDERS: u16 = 6;
 
 /// Ending a relation marks the donor's record as changed, even if the return of the whole quota is delayed.
 /// This affects only the digest.
-pub const RELEASE_TOUCHES_DONOR: u16 = 6;
+pub const RELEASE_MARKS_DONOR_CHANGED: u16 = 6;
 
 // Level 7.
 
@@ -253,7 +253,7 @@ pub const CANCELLATION_CLAIMS_NO_BILL: u16 = 7;
 
 /// The ledger records revocations, the need for sender signatures, and removed nodes (rule
 /// `request-restrictions`).
-pub const RESTRICTIONS: u16 = 7;
+pub const ACCESS_RESTRICTIONS: u16 = 7;
 
 // Level 8.
 
@@ -303,7 +303,7 @@ pub const PERSON_KEYS: u16 = 9;
 
 /// The ledger knows which provinces have caught up after a restore, and which bills it has lost (rules
 /// `restore-catch-up` and `restore-lost-bill`).
-pub const CATCH_UP: u16 = 9;
+pub const RESTORE_CATCH_UP: u16 = 9;
 
 /// The ledger knows the file of each export, and refuses one that a newer export has replaced (rule
 /// `person-export`).
@@ -373,7 +373,7 @@ pub const RELATION_MONEY: u16 = 10;
 
 /// Programs report that they have repeated their work after a restore, and gateways that sums agree (rules
 /// `restore-programs` and `restore-sums`).
-pub const CHECKLISTS: u16 = 10;
+pub const RESTORE_CHECKLISTS: u16 = 10;
 
 /// A cancellation that becomes unanswered again does not reserve money that was spent in the meantime (rule
 /// `retention-unanswered`).

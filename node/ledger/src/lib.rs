@@ -55,8 +55,8 @@ pub mod state;
 mod types;
 
 pub use apply::{
-    DryRun, Profile, apply, apply_with_senders, dry_run, is_on_disk, needs_signature, prefetch_from_disk,
-    with_dry_run,
+    DryRun, TransactionProfile, apply, apply_with_senders, dry_run, is_on_disk, needs_signature,
+    prefetch_from_disk, with_dry_run,
 };
 pub use audit::{Audit, audit};
 pub use command::{Caller, FundLevel, Policy};

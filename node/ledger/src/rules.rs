@@ -188,7 +188,7 @@ use crate::stamp::Stamp;
 use crate::state::{AreaRecord, PersonNo, State};
 use alloc::vec::Vec;
 use permissions::{
-    acts_for, acts_for_party, insures, insures_area_or_pool, is_agency, is_insurer_of, is_person,
+    acts_for, acts_for_party, caller_is_person, insures, insures_area_or_pool, is_agency, is_insurer_of,
     keeps_account_of, keeps_donor_account, owns_hold_or_payment,
 };
 use serde::{Deserialize, Serialize};
@@ -374,7 +374,7 @@ pub(crate) fn ensure(condition: bool, refusal: Refusal) -> RuleResult<()> {
 }
 
 /// Refuses if there is any reason. Of several reasons, it takes the first one in the order of precedence.
-pub(crate) fn ensure_none(reasons: &[Option<Refusal>]) -> RuleResult<()> {
+pub(crate) fn ensure_no_refusal(reasons: &[Option<Refusal>]) -> RuleResult<()> {
     match reasons.iter().flatten().min_by_key(|refusal| refusal.precedence()) {
         Some(refusal) => Err(*refusal),
         None => Ok(()),

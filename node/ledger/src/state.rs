@@ -80,9 +80,9 @@ pub use clearing::{
 };
 pub use debt::{DebtChange, DebtRecord};
 pub use exports::ExportRecord;
-pub use id_history::{IdHistory, LostId, Separation};
+pub use id_history::{IdHistory, LostId, UndoneJoin};
 pub(crate) use indexes::IndexedRanges;
-pub use life::{Death, Life};
+pub use life::{Death, OptionalDetails};
 pub use mergers::MergerRecord;
 pub use payment::{
     Cancellation, Cancellations, Destination, HeldLeg, HoldRecord, HoldState, InvoiceRecord, Leg, OwnPart,
@@ -93,17 +93,17 @@ pub use relation::{
     Counter, Direct, End, GrantRecord, MonthlyLimitUsage, OfferRecord, OfferState, RelationRecord,
     RelationState,
 };
-pub(crate) use requests::Forgotten;
+pub(crate) use requests::ForgottenAnswers;
 pub use requests::{Identity, RequestRecord, Requests};
 pub use restrictions::RestrictionsRecord;
 pub use retention::Retention;
-pub(crate) use retention::is_cut_short;
+pub(crate) use retention::exceeds_max_duration;
 pub(crate) use revision::BillAid;
 pub use revision::{Issuer, Recoveries, RevisionRecord, Shortfall};
 pub(crate) use scheme::add_version;
 pub use scheme::{
-    Activation, AreaRecord, CalendarRecord, CatchUp, DirectSweep, InstitutionRecord, LedgerRecord, Lineage,
-    Moment, ProvinceRecord, TariffRecord, TimeSetBackRecord,
+    Activation, AreaRecord, CalendarRecord, CatchUp, DirectAidSweep, InstitutionRecord, LedgerRecord,
+    Lineage, Moment, ProvinceRecord, TariffRecord, TimeSetBackRecord,
 };
 pub use submission::{SenderKeyRecord, SenderLink, SubmissionRecord};
 pub use suspension::Suspension;
@@ -352,7 +352,7 @@ impl State {
     /// Computes the following digests as the program's release `version` did, to verify a log that it has
     /// archived.
     ///
-    /// Only 0.4.0 differs from the others: it has [`level::RELEASE_TOUCHES_DONOR`] at every level.
+    /// Only 0.4.0 differs from the others: it has [`level::RELEASE_MARKS_DONOR_CHANGED`] at every level.
     pub fn replay_as(&mut self, version: &str) {
         self.replays_0_4_0 = version == "0.4.0";
     }
@@ -388,7 +388,7 @@ impl State {
     }
 
     /// The clearing lines of a month, in the order of payer and payee. They begin after the pair `after`.
-    pub(crate) fn lines_of(
+    pub(crate) fn clearing_lines_of(
         &self,
         month: Month,
         after: Option<(Area, Area)>,
@@ -399,7 +399,7 @@ impl State {
     }
 
     /// The clearing lines of a month that the areas of one province must pay.
-    pub(crate) fn lines_payable_by(
+    pub(crate) fn clearing_lines_payable_by(
         &self,
         month: Month,
         province: Province,

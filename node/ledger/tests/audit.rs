@@ -7,9 +7,9 @@ use ledger::command::{DirectLimits, Insurance, InsuranceStatus, Premium};
 use ledger::decision::ReleaseCause;
 use ledger::state::{
     Account, ApplicationRecord, ApplicationState, Booked, BookingRecord, CaseRecord, CaseState, Destination,
-    Direct, DirectSweep, HoldRecord, HoldState, Life, MergerRecord, MoveRecord, ObligationRecord,
-    OfferRecord, OfferState, Payee, PaymentRecord, PersonRecord, RefundRecord, RelationRecord, RelationState,
-    Use,
+    Direct, DirectAidSweep, HoldRecord, HoldState, MergerRecord, MoveRecord, ObligationRecord, OfferRecord,
+    OfferState, OptionalDetails, Payee, PaymentRecord, PersonRecord, RefundRecord, RelationRecord,
+    RelationState, Use,
 };
 use ledger::{
     ApplicationId, Area, Audit, CaseId, Fen, HoldId, Month, OfferId, PaymentId, Province, RefundId,
@@ -325,18 +325,19 @@ fn what_is_held_offered_or_given_back_wrongly_is_found() {
 fn a_mark_that_does_not_fit_its_record_is_found() {
     let at = Some(CONSISTENT.named["R1"]);
     assert_detected(OnePair, |state| {
-        insured(state, "M").life = Some(Box::new(Life { provisional: at, ..Life::default() }));
+        insured(state, "M").life =
+            Some(Box::new(OptionalDetails { provisional: at, ..OptionalDetails::default() }));
     });
     assert_detected(OnePair, |state| {
         let resident = state.persons.numbers().find(|person| state.persons[*person].account.is_none());
         state.persons[resident.expect("a resident")].life =
-            Some(Box::new(Life { uncovered: at, ..Life::default() }));
+            Some(Box::new(OptionalDetails { uncovered: at, ..OptionalDetails::default() }));
     });
     assert_detected(NoSurvivors, |state| {
         let limits = DirectLimits::default();
         relation(state, "R5").direct =
             Some(Box::new(Direct { limits, month: state.month, spent: fen(0), others: None, bounds: None }));
-        state.provinces.get_or_default(area(410_100).province()).direct_sweep = Some(DirectSweep::Done);
+        state.provinces.get_or_default(area(410_100).province()).direct_sweep = Some(DirectAidSweep::Done);
     });
 }
 

@@ -178,10 +178,10 @@ fn an_institution_has_caught_up_while_its_sums_agree_for_every_lost_day() {
         );
         run(&mut stage, &[&report]);
         let hospital = institution("hospital").expect("a code");
-        assert_eq!(restore.awaits_sums(&stage.state, hospital), is_awaited, "after {report}");
+        assert_eq!(restore.awaits_reconciliation(&stage.state, hospital), is_awaited, "after {report}");
     }
     let restore = self::restore(&mut stage);
-    assert!(restore.awaits_sums(&stage.state, institution("hospital").expect("a code")));
+    assert!(restore.awaits_reconciliation(&stage.state, institution("hospital").expect("a code")));
 }
 
 /// Lets the log go on at the index of the present time, a minute later.

@@ -17,9 +17,9 @@ use ledger::decision::{Skipped, UnknownParty};
 use ledger::rules::*;
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    Account, AliasRecord, ClearingRecord, Counter, Death, DirectSweep, End, GrantRecord, HoldRecord,
-    IdHistory, Life, Lineage, LostId, PaymentRecord, PersonRecord, ProvinceRecord, Recall, Recovery,
-    RefundRecord, RelationRecord, Retention, Separation,
+    Account, AliasRecord, ClearingRecord, Counter, Death, DirectAidSweep, End, GrantRecord, HoldRecord,
+    IdHistory, Lineage, LostId, OptionalDetails, PaymentRecord, PersonRecord, ProvinceRecord, Recall,
+    Recovery, RefundRecord, RelationRecord, Retention, UndoneJoin,
 };
 use ledger::{
     Area, At, Call, Caller, Event, Fen, FileNumber, Hint, Institution, MedType, Outcome, PaymentId, Policy,
@@ -179,7 +179,7 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
         first_id: Some(BENEFICIARY),
         is_key_freed: true,
         lost: vec![LostId { position: RELATION.0, id: BENEFICIARY, join_undone: true }],
-        separations: vec![Separation {
+        separations: vec![UndoneJoin {
             absorbed: number,
             survivor: number,
             joined: RELATION.0,
@@ -198,22 +198,37 @@ fn book_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let bounds =
         Some(vec![ledger::state::MonthlyLimitUsage { month: direct.month, highest: fen(8), spent: fen(7) }]);
     let replaced = Some(ledger::state::Recoveries { sum: fen(1), ceiling: fen(2) });
-    let direct_sweep = Some(DirectSweep::Examined(1_000));
+    let direct_sweep = Some(DirectAidSweep::Examined(1_000));
     let export =
         ReportExport { written_at: AT, digest: Some(ledger::id::FileDigest(1)), table: None, failed: None };
     vec![
-        ("person.uncovered".into(), with(Life { uncovered: Some(RELATION.0), ..Life::default() })),
-        ("person.provisional".into(), with(Life { provisional: Some(RELATION.0), ..Life::default() })),
-        ("person.retentions".into(), with(Life { retentions: Some(vec![retention]), ..Life::default() })),
-        ("person.id_history".into(), with(Life { id_history: Some(Box::new(history)), ..Life::default() })),
+        (
+            "person.uncovered".into(),
+            with(OptionalDetails { uncovered: Some(RELATION.0), ..OptionalDetails::default() }),
+        ),
+        (
+            "person.provisional".into(),
+            with(OptionalDetails { provisional: Some(RELATION.0), ..OptionalDetails::default() }),
+        ),
+        (
+            "person.retentions".into(),
+            with(OptionalDetails { retentions: Some(vec![retention]), ..OptionalDetails::default() }),
+        ),
+        (
+            "person.id_history".into(),
+            with(OptionalDetails { id_history: Some(Box::new(history)), ..OptionalDetails::default() }),
+        ),
         ("alias.holders".into(), encode(&AliasRecord { person: number, holders })),
         (
             "province.direct_sweep".into(),
             encode(&ProvinceRecord { direct_sweep, ..ProvinceRecord::default() }),
         ),
         ("province.catch_up".into(), encode(&ProvinceRecord { catch_up, ..ProvinceRecord::default() })),
-        ("person.gap_since".into(), with(Life { gap_since: Some(AT), ..Life::default() })),
-        ("person.account_stop".into(), with(Life { account_stop, ..Life::default() })),
+        (
+            "person.gap_since".into(),
+            with(OptionalDetails { gap_since: Some(AT), ..OptionalDetails::default() }),
+        ),
+        ("person.account_stop".into(), with(OptionalDetails { account_stop, ..OptionalDetails::default() })),
         (
             "relation.reclaimable".into(),
             encode(&ledger::state::RelationRecord { reclaimable, ..relation.clone() }),
@@ -268,14 +283,14 @@ fn correction_fields(state: &State) -> Vec<(String, Vec<u8>)> {
     let file = names::file();
     let mut person = state.persons[number].clone();
     person.suspended.as_mut().expect("a suspension").by = Some(by);
-    person.life = Some(Box::new(Life {
+    person.life = Some(Box::new(OptionalDetails {
         ids: vec![(RELATION.0, BENEFICIARY)],
         joined: vec![number],
         raises: vec![(Day(2), 3)],
         joined_to: Some((names::CASE.0, number)),
         termination: Some(Termination::Other),
         death: Some(Death { day: Day(4), before: InsuranceStatus::Terminated }),
-        ..Life::default()
+        ..OptionalDetails::default()
     }));
     let mut institution = state.institutions.get(hospital()).expect("an institution").clone();
     institution.lineage = Some(Box::new(Lineage {

@@ -60,7 +60,9 @@ fn trespass(
             legs.iter().filter(|leg| is_donor(leg.relation)).map(|leg| leg.amount.get()).sum()
         }
         Event::RefundUndone { amount, .. } => amount.get(),
-        Event::AccountDebited { amount, .. } if state.holds_externally(before.account.area, state.now) => {
+        Event::AccountDebited { amount, .. }
+            if state.is_area_externally_held(before.account.area, state.now) =>
+        {
             amount.get()
         }
         _ => 0,
@@ -121,7 +123,7 @@ impl Findings {
             };
             let deed = trespass(state, *owner, [before, after], events).filter(|_| is_foreign);
             let funds = is_of_staff
-                && state.holds_externally(area, state.now)
+                && state.is_area_externally_held(area, state.now)
                 && is_unbacked([before, after], events);
             for deed in deed.into_iter().chain(funds.then_some("staff fund")) {
                 self.broken.insert(deed);

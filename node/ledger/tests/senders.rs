@@ -65,7 +65,8 @@ fn each_decision_has_its_sender_and_a_repeated_request_keeps_the_first() {
 
     let state = &stage.state;
     let listed = |key, from| -> Vec<(u64, u16)> {
-        let positions = state.submissions_with(key, from).map(|submission| state.submissions.key(submission));
+        let positions =
+            state.submissions_with_key(key, from).map(|submission| state.submissions.key(submission));
         positions.map(|position| (position.index, position.offset)).collect()
     };
     let all = [(two, 3), (two, 2), (two, 0), (one, 3), (one, 0)];

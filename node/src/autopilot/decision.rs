@@ -64,7 +64,7 @@ pub(crate) fn decide(settings: &AutopilotSettings, history: &History) -> Decisio
     let is_due =
         |voter: &NodeId| history.has_had_condition_for(*voter, Condition::Absent, settings.replace_after);
     for voter in status.voters.iter().copied().filter(is_due) {
-        if let Some(learner) = best_candidate(settings, history, voter) {
+        if let Some(learner) = best_replacement_learner(settings, history, voter) {
             decision.action.get_or_insert(Action::Replace { voter, learner });
         } else {
             decision.without_candidate.insert(voter);
@@ -91,7 +91,11 @@ fn successor_of_outgoing_leader(settings: &AutopilotSettings, history: &History)
 
 /// The best learner to replace a voter: steadily healthy, from the province with the fewest voters, and then
 /// by priority.
-fn best_candidate(settings: &AutopilotSettings, history: &History, absent: NodeId) -> Option<NodeId> {
+fn best_replacement_learner(
+    settings: &AutopilotSettings,
+    history: &History,
+    absent: NodeId,
+) -> Option<NodeId> {
     let voters = &history.status().voters;
     let other_voters_beside = |learner: NodeId| {
         voters

@@ -26,7 +26,7 @@ const HARMLESS_WARNINGS: [Warning; 7] = [
 ];
 
 /// The responses of the members that have answered a request for their full status.
-pub(crate) type Reports = BTreeMap<NodeId, pb::NodeStatusResponse>;
+pub(crate) type MemberStatuses = BTreeMap<NodeId, pb::NodeStatusResponse>;
 
 /// The condition of a member in one sample.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub(super) enum Condition {
 }
 
 impl Condition {
-    fn of(node: NodeId, status: &RaftStatus, reports: &Reports) -> Condition {
+    fn of(node: NodeId, status: &RaftStatus, reports: &MemberStatuses) -> Condition {
         let alone = |node: NodeId| {
             Condition::alone(
                 status.is_caught_up(node),
@@ -108,7 +108,7 @@ impl History {
         earlier: Option<History>,
         now: Instant,
         status: RaftStatus,
-        reports: &Reports,
+        reports: &MemberStatuses,
         led_ago: Option<Duration>,
     ) -> History {
         let earlier = earlier

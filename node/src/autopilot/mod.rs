@@ -16,7 +16,7 @@ mod status;
 mod tests;
 
 pub(crate) use decision::{Action, decide};
-pub(crate) use history::{History, Reports};
+pub(crate) use history::{History, MemberStatuses};
 pub use settings::AutopilotSettings;
-pub(crate) use settings::{RULE_LEVEL, with_settings};
+pub(crate) use settings::{MIN_RULE_LEVEL, with_settings};
 pub(crate) use status::AutopilotStatus;

@@ -3,7 +3,7 @@
 //! Each member that may vote carries its part of the settings. So they are replicated and stored with the
 //! membership, a removed node's part disappears with it, and no action can be based on outdated settings.
 
-use crate::raft::{Eligibility, Member, NodeId};
+use crate::raft::{AutopilotEligibility, Member, NodeId};
 use proto::v1 as pb;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -11,7 +11,7 @@ use std::time::Duration;
 use wire::BadField;
 
 /// The rule level from which the programs of all nodes can read the settings.
-pub(crate) const RULE_LEVEL: u16 = 6;
+pub(crate) const MIN_RULE_LEVEL: u16 = 6;
 /// The times that an operator may set.
 const VALID_DURATIONS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(30 * 86_400);
 /// The cooldown, as a multiple of `steady_for`.
@@ -81,8 +81,8 @@ impl AutopilotSettings {
         }
     }
 
-    fn eligibility(&self, node: NodeId) -> Option<Eligibility> {
-        Some(Eligibility {
+    fn eligibility(&self, node: NodeId) -> Option<AutopilotEligibility> {
+        Some(AutopilotEligibility {
             lead_priority: *self.may_vote.get(&node)?,
             replace_after_ms: self.replace_after.as_millis() as u64,
             steady_for_ms: self.steady_for.as_millis() as u64,

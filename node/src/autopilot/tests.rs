@@ -208,7 +208,7 @@ impl Model {
     fn step(&mut self) {
         self.second += 1;
         let now = self.start + Duration::from_secs(self.second);
-        let mut reports = Reports::new();
+        let mut reports = MemberStatuses::new();
         for (node, health) in self.health.clone() {
             if health != Health::Sound {
                 self.last_unsound.insert(node, self.second);

@@ -18,7 +18,7 @@ pub use verify::page as verify_page;
 
 use crate::health::fitness;
 use crate::listener::{self, Connection, ConnectionInfo, LimitedRoutes, Sessions};
-use crate::service::shared::{Shared, until_stop};
+use crate::service::shared::{NodeContext, until_stop};
 use crate::service::{metrics, rest};
 use crate::trust::identity::Identity;
 use axum::extract::Request;
@@ -48,7 +48,7 @@ pub struct ConsoleSettings {
 
 /// Serves browsers until the node stops.
 pub(crate) async fn serve(
-    shared: Arc<Shared>,
+    shared: Arc<NodeContext>,
     services: LimitedRoutes,
     settings: ConsoleSettings,
     connections: impl Stream<Item = Connection>,
@@ -69,7 +69,7 @@ pub(crate) async fn serve(
         .route(
             "/metrics",
             get(async move || {
-                ([("content-type", metrics::OPEN_METRICS)], metrics::render(&for_metrics).await)
+                ([("content-type", metrics::OPEN_METRICS_CONTENT_TYPE)], metrics::render(&for_metrics).await)
             }),
         );
     if let Some(file) = drill {
@@ -92,7 +92,7 @@ pub(crate) async fn serve(
 }
 
 /// The page that checks receipts. It has inline scripts, and its own stricter content security policy.
-async fn receipt_page(shared: &Arc<Shared>) -> Response {
+async fn receipt_page(shared: &Arc<NodeContext>) -> Response {
     let Some(witnesses) = shared.tasks.heads.witnesses().await else {
         let message = "this node does not know the keys of all nodes yet: try again in a minute\n";
         return (StatusCode::SERVICE_UNAVAILABLE, message).into_response();
@@ -102,7 +102,7 @@ async fn receipt_page(shared: &Arc<Shared>) -> Response {
     (headers, verify_page(&witnesses)).into_response()
 }
 
-async fn readiness(shared: &Shared) -> (StatusCode, String) {
+async fn readiness(shared: &NodeContext) -> (StatusCode, String) {
     if shared.is_ready().await {
         return (StatusCode::OK, "ready\n".into());
     }
@@ -112,17 +112,17 @@ async fn readiness(shared: &Shared) -> (StatusCode, String) {
 }
 
 /// The name of the cookie. Nodes on the same machine have different ones.
-fn cookie_name(shared: &Shared) -> String {
+fn cookie_name(shared: &NodeContext) -> String {
     format!("__Host-gongji-{}", shared.pool.node())
 }
 
 /// The sessions, and the certificates that the node uses now.
-fn sessions(shared: &Shared) -> Option<(&Sessions, Arc<Keys>)> {
+fn sessions(shared: &NodeContext) -> Option<(&Sessions, Arc<Keys>)> {
     shared.sessions.as_ref().zip(shared.pool.certificate().map(|certificate| certificate.keyring().keys()))
 }
 
 /// Opens a link of `gongji console`.
-fn sign_in(shared: &Shared, request: &Request) -> Response {
+fn sign_in(shared: &NodeContext, request: &Request) -> Response {
     let link = request.uri().query().and_then(|query| query.strip_prefix("link="));
     let secret =
         sessions(shared).zip(link).and_then(|((sessions, keys), link)| sessions.sign_in(link, &keys));
@@ -138,7 +138,7 @@ fn sign_in(shared: &Shared, request: &Request) -> Response {
 
 /// Gives a request without a certificate the identity of its session cookie. Refuses foreign host names (DNS
 /// rebinding) if the console is open to everybody on this machine.
-fn authenticate(shared: &Shared, mut request: Request) -> Result<Request, (StatusCode, &'static str)> {
+fn authenticate(shared: &NodeContext, mut request: Request) -> Result<Request, (StatusCode, &'static str)> {
     let connection = request.extensions().get::<ConnectionInfo>();
     let connection = connection.ok_or((StatusCode::UNAUTHORIZED, "nobody is known to ask\n"))?;
     match connection.identity {

@@ -11,25 +11,25 @@ use wire::json::POOL;
 
 const PAGE: &str = include_str!("verify.html");
 /// The console's table of provinces.
-const PROVINCES: &str = include_str!("../../../client/web/provinces.js");
+const PROVINCES_SCRIPT: &str = include_str!("../../../client/web/provinces.js");
 
 /// Writes the page. `witnesses` is the text of a [`client::proof::WitnessPolicy`].
 pub fn page(witnesses: &str) -> String {
     let data = json!({
         "witnesses": witnesses,
-        "provinces": between(PROVINCES, "`", "`").trim(),
-        "messages": messages("gongji.v1.Decision"),
+        "provinces": text_between(PROVINCES_SCRIPT, "`", "`").trim(),
+        "messages": message_schemas("gongji.v1.Decision"),
     });
     // Escape `<`, so that the data cannot close its HTML element.
     let data = data.to_string().replace('<', "\\u003c");
     let hash = |text: &str| format!("'sha256-{}'", BASE64_STANDARD.encode(sha256(text.as_bytes())));
-    let script = hash(between(PAGE, "<script type=\"module\">", "</script>"));
-    let style = hash(between(PAGE, "<style>", "</style>"));
+    let script = hash(text_between(PAGE, "<script type=\"module\">", "</script>"));
+    let style = hash(text_between(PAGE, "<style>", "</style>"));
     // The placeholders are replaced from last to first, so that inserted text is never taken for one.
     PAGE.replacen("DATA", &data, 1).replacen("STYLE", &style, 1).replacen("SCRIPT", &script, 1)
 }
 
-fn between<'a>(text: &'a str, begin: &str, end: &str) -> &'a str {
+fn text_between<'a>(text: &'a str, begin: &str, end: &str) -> &'a str {
     let found = text.split_once(begin).and_then(|(_, rest)| rest.split_once(end));
     let (inner, _) = found.expect("the embedded files contain both markers");
     inner
@@ -37,7 +37,7 @@ fn between<'a>(text: &'a str, begin: &str, end: &str) -> &'a str {
 
 /// The fields of a message and of all messages below it, by their numbers. A field has a name, and its
 /// kind: the name of a message, the names of an enumeration's values, or the type of a plain value.
-fn messages(root: &str) -> Value {
+fn message_schemas(root: &str) -> Value {
     let mut messages = Map::new();
     let mut pending = vec![POOL.get_message_by_name(root).expect("the API has this message")];
     while let Some(message) = pending.pop() {
@@ -73,7 +73,7 @@ mod tests {
     /// The page reads numbers as plain varints.
     #[test]
     fn no_decision_has_a_number_that_the_page_cannot_read() {
-        let reachable = messages("gongji.v1.Decision");
+        let reachable = message_schemas("gongji.v1.Decision");
         for name in reachable.as_object().expect("messages").keys() {
             for field in POOL.get_message_by_name(name).expect("it is there").fields() {
                 let unsupported =

@@ -14,9 +14,9 @@ use std::collections::BTreeMap;
 /// The number of seconds that are shown.
 pub(crate) const ACTIVITY_SECONDS: u64 = 120;
 /// The window for payments by province, in seconds.
-const PROVINCE_SECONDS: u64 = 30;
+const PROVINCE_WINDOW_SECONDS: u64 = 30;
 /// The window for flows of mutual aid between provinces, in seconds.
-const FLOW_SECONDS: u64 = 60;
+const FLOW_WINDOW_SECONDS: u64 = 60;
 /// The maximum number of payments that are counted under one lock of the ledger, which keeps entries from
 /// being applied.
 const PAYMENTS_PER_LOCK: usize = 10_000;
@@ -30,12 +30,12 @@ struct Counters {
     /// The number of payments in the ledger that were counted, or were too old.
     payments: usize,
     /// The payments by second of ledger time.
-    seconds: BTreeMap<u64, Second>,
+    seconds: BTreeMap<u64, SecondCounts>,
 }
 
 /// The payments of one second.
 #[derive(Debug, Default)]
-struct Second {
+struct SecondCounts {
     payments: u32,
     /// The number of payments by the province where they were made.
     provinces: BTreeMap<Province, u32>,
@@ -55,7 +55,7 @@ pub(crate) struct RecentPayments {
     pub(crate) flows: Flows,
 }
 
-impl Second {
+impl SecondCounts {
     fn add(&mut self, payment: &PaymentRecord) {
         let payee = payment.area.province();
         self.payments += 1;
@@ -105,12 +105,12 @@ impl Activity {
         let by_second = (from..until).map(|second| seconds.get(&second).map_or(0, |second| second.payments));
         let mut provinces = BTreeMap::new();
         let mut flows = Flows::new();
-        for (_, second) in seconds.range(until.saturating_sub(PROVINCE_SECONDS)..until) {
+        for (_, second) in seconds.range(until.saturating_sub(PROVINCE_WINDOW_SECONDS)..until) {
             for (province, payments) in &second.provinces {
                 *provinces.entry(*province).or_default() += payments;
             }
         }
-        for (_, second) in seconds.range(until.saturating_sub(FLOW_SECONDS)..until) {
+        for (_, second) in seconds.range(until.saturating_sub(FLOW_WINDOW_SECONDS)..until) {
             for (pair, (amount, payments)) in &second.flows {
                 let (sum, count) = flows.entry(*pair).or_default();
                 *sum = sum.plus_sum(*amount);

@@ -18,7 +18,7 @@ pub use signed_end::{SignedEnd, end_files, latest_end_file};
 use client::proof::tree::{TreeHash, sha256};
 use host::clock;
 use host::fault::Fault;
-use looks::Looks;
+use looks::AccessesInPeriod;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use signed_end::{ENDS_FOLDER, EarlierEndCheck, check_earlier_end, read_secret};
@@ -42,7 +42,7 @@ pub struct AuditLog {
     data_dir: PathBuf,
     folder: PathBuf,
     end: Mutex<ChainEnd>,
-    looks: Mutex<Looks>,
+    looks: Mutex<AccessesInPeriod>,
     unwritten: Mutex<Vec<PendingAccess>>,
     /// The hash of the last line that was signed since the start. It is locked while the node signs.
     signed: Mutex<Option<TreeHash>>,
@@ -107,15 +107,19 @@ impl AuditLog {
     /// called under the ledger's lock. [`AuditLog::write_accesses`] must follow.
     pub fn note_access(&self, who: &str, kind: AccessKind, subject: &str) {
         let mut looks = self.looks.lock();
-        if let Some(what) = looks.count(clock::now().0 / looks::PERIOD_MS, who, kind, subject) {
+        if let Some(what) = looks.count(clock::now().0 / looks::ACCESS_DEDUP_PERIOD_MS, who, kind, subject) {
             self.unwritten.lock().push(PendingAccess { who: who.to_owned(), what });
         }
     }
 
     /// Records a forbidden method or transaction type, once in ten minutes for each certificate.
     pub fn record_forbidden(&self, who: &str, attempt: &str) {
-        let line =
-            self.looks.lock().count(clock::now().0 / looks::PERIOD_MS, who, AccessKind::Forbidden, attempt);
+        let line = self.looks.lock().count(
+            clock::now().0 / looks::ACCESS_DEDUP_PERIOD_MS,
+            who,
+            AccessKind::Forbidden,
+            attempt,
+        );
         if let Some(what) = line {
             self.write_or_log_error(who, &what, "forbidden");
         }
@@ -332,7 +336,7 @@ mod tests {
         assert_eq!(run_and_sign(dir), "it had no signed end");
         assert_eq!(run_and_sign(dir), "it has the end that was signed before");
         let end = latest_end(dir);
-        let key = end.key_in(dir).expect("it is read");
+        let key = end.read_public_key(dir).expect("it is read");
         assert!(end.is_in(dir).expect("it is read") && end.is_signed_by(key.as_slice()));
         let other_key = client::proof::WitnessSecret::new(ORIGIN, NODE, &[8; 32]);
         assert!(!end.is_signed_by(&[other_key.key().clone()]));

@@ -90,7 +90,7 @@ impl Stalls {
     }
 
     /// True if this node has led for so long that all members could have answered it.
-    pub fn is_settled(&self) -> bool {
+    pub fn has_led_long_enough(&self) -> bool {
         self.tenure.stalled_samples >= STALL_SAMPLES / 2
     }
 }
@@ -107,7 +107,7 @@ pub(crate) struct Progress {
 
 /// The facts that decide the verdict at once, without a stall.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Facts {
+pub(crate) struct FitnessFacts {
     pub election_timeout: Duration,
     pub is_removed: bool,
     /// The node may not vote, because its log may lack what it has acknowledged.
@@ -121,7 +121,7 @@ pub(crate) struct Facts {
 }
 
 /// The node's fitness. If several faults apply, returns the one that causes the others.
-pub(crate) fn verdict(facts: Facts, stalls: &Stalls) -> Fitness {
+pub(crate) fn verdict(facts: FitnessFacts, stalls: &Stalls) -> Fitness {
     let has_leader = stalls.read_index.stalled_samples < STALL_SAMPLES / 2;
     let waits_for_snapshot = facts.is_receiving && (stalls.apply.is_stalled() || !has_leader);
     let is_cut_off =
@@ -274,25 +274,29 @@ mod tests {
 
     #[test]
     fn the_verdict_names_the_reason_that_explains_the_others() {
-        let healthy = Facts::default();
+        let healthy = FitnessFacts::default();
         let idle = Stalls::default();
         for (facts, stalls, expected) in [
             (healthy, idle, Fit),
-            (Facts { is_removed: true, ..healthy }, Stalls { read_index: STALLED, ..idle }, Fitness::Removed),
-            (Facts { is_barred: true, ..healthy }, idle, Fitness::Barred),
-            (Facts { is_installing: true, ..healthy }, idle, Installing),
-            (Facts { is_receiving: true, ..healthy }, Stalls { apply: STALLED, ..idle }, Installing),
-            (Facts { is_receiving: true, ..healthy }, idle, Fit),
+            (
+                FitnessFacts { is_removed: true, ..healthy },
+                Stalls { read_index: STALLED, ..idle },
+                Fitness::Removed,
+            ),
+            (FitnessFacts { is_barred: true, ..healthy }, idle, Fitness::Barred),
+            (FitnessFacts { is_installing: true, ..healthy }, idle, Installing),
+            (FitnessFacts { is_receiving: true, ..healthy }, Stalls { apply: STALLED, ..idle }, Installing),
+            (FitnessFacts { is_receiving: true, ..healthy }, idle, Fit),
             (healthy, Stalls { inbound_calls: STALLED, apply: STALLED, ..idle }, Fitness::Uncalled),
             (healthy, Stalls { inbound_calls: STALLED, read_index: STALLED, ..idle }, CutOff),
             (healthy, Stalls { apply: STALLED, ..idle }, NotApplying),
             (healthy, Stalls { commit: STALLED, ..idle }, Fitness::NotDeciding),
-            (Facts { has_lost_quorum: true, ..healthy }, Stalls { commit: STALLED, ..idle }, CutOff),
+            (FitnessFacts { has_lost_quorum: true, ..healthy }, Stalls { commit: STALLED, ..idle }, CutOff),
             (healthy, Stalls { sync: STALLED, ..idle }, DiskHangs),
             (healthy, Stalls { survey: STALLED, ..idle }, DiskHangs),
             (healthy, Stalls { leader: STALLED, ..idle }, CutOff),
             (
-                Facts { election_timeout: Duration::from_secs(3), ..healthy },
+                FitnessFacts { election_timeout: Duration::from_secs(3), ..healthy },
                 Stalls { read_index: STALLED, ..idle },
                 Fit,
             ),

@@ -61,7 +61,7 @@ impl PersistedTime {
     }
 
     /// Keeps the latest time that is not in the future.
-    pub(crate) fn learn(&self, Stamp(at): Stamp, now: Stamp) {
+    pub(crate) fn advance_to(&self, Stamp(at): Stamp, now: Stamp) {
         let possible = 1..=now.plus_ms(MAX_AHEAD_MS).0;
         let better =
             |known| (possible.contains(&at) && (at > known || !possible.contains(&known))).then_some(at);
@@ -81,11 +81,11 @@ mod tests {
     fn the_newest_possible_time_counts_and_is_remembered() {
         let dir = tempfile::tempdir().expect("a folder");
         let known = BackupConfirmations::open(dir.path()).backup;
-        known.learn(Stamp(0), Stamp(100));
+        known.advance_to(Stamp(0), Stamp(100));
         assert_eq!(known.at(), None);
-        known.learn(Stamp(1 << 40), Stamp(1 << 40));
+        known.advance_to(Stamp(1 << 40), Stamp(1 << 40));
         for at in [70, 60, 1 << 40] {
-            known.learn(Stamp(at), Stamp(100));
+            known.advance_to(Stamp(at), Stamp(100));
         }
         assert_eq!(BackupConfirmations::open(dir.path()).backup.at(), Some(Stamp(70)));
     }

@@ -11,7 +11,7 @@ use super::{Budget, ConnectionInfo, Origin, Permit};
 use crate::health::audit_log::AuditLog;
 use crate::health::durations::CallTimes;
 use crate::raft::NodeId;
-use crate::trust::identity::{Identity, is_administration};
+use crate::trust::identity::{Identity, is_admin_method};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use http_body::{Body as _, Frame};
@@ -175,7 +175,7 @@ impl LimitedRoutes {
     fn begin_admin_call(&self, identity: Option<&Identity>, origin: Origin, path: &str) -> Option<AdminCall> {
         let audit_log = self.audit_log.as_ref()?;
         let identity = identity?;
-        if !is_administration(path) {
+        if !is_admin_method(path) {
             return None;
         }
         Some(AdminCall {
@@ -246,7 +246,7 @@ impl Service<http::Request<Body>> for LimitedRoutes {
         let call_times = self.call_times.clone();
         let method = request.uri().clone();
         let started = Instant::now();
-        let body = |body| RequestBody::new(body, origin, buffers, max_message_bytes).limited();
+        let body = |body| RequestBody::new(body, origin, buffers, max_message_bytes).into_limited_body();
         let inner_call = self.routes.call(request.map(body));
         Box::pin(async move {
             let response = inner_call.await?;
@@ -264,7 +264,7 @@ impl Service<http::Request<Body>> for LimitedRoutes {
                 let _permit = &permit;
                 let is_refused = frame.data_ref().is_some_and(|bytes| bytes.len() > SMALL_BYTES)
                     && answers.as_ref().is_some_and(|answers| !answers.has_room(origin))
-                    && is_single_answer(method.path());
+                    && is_unary_without_transaction(method.path());
                 if is_refused { refusal_as_trailers(&answer_budget_error()) } else { frame }
             };
             Ok(response.map(|body| Body::new(body.map_frame(admit))))
@@ -279,7 +279,7 @@ pub(crate) fn answer_budget_error() -> Status {
 
 /// True if a method answers with one message, and submits no transaction. Streams reserve their memory
 /// separately.
-fn is_single_answer(path: &str) -> bool {
+fn is_unary_without_transaction(path: &str) -> bool {
     let method = path.trim_start_matches('/').split_once('/').and_then(|(service, name)| {
         wire::json::POOL.get_service_by_name(service)?.methods().find(|method| method.name() == name)
     });
@@ -390,7 +390,7 @@ impl RequestBody {
         RequestBody { body, origin, buffers, max_message_bytes, position, permit: None, deadline: None }
     }
 
-    fn limited(self) -> Body {
+    fn into_limited_body(self) -> Body {
         let next = async |mut body: RequestBody| Some((body.next().await?, body));
         Body::new(StreamBody::new(futures::stream::unfold(self, next)))
     }

@@ -27,7 +27,7 @@ pub(crate) struct Anchor {
 
 /// The way in which the entries of a gap can be verified.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Verifier {
+pub(crate) enum VerificationMethod {
     /// They must lead to this root.
     Tree(Anchor),
     /// Only their checksums can be verified now. Either they are older than the restore with which the tree
@@ -47,8 +47,10 @@ pub(crate) struct PageProof {
 impl Notary {
     /// How to verify the entries up to a log index. None while the tree has not reached that index, and
     /// hashing then gets normal priority.
-    pub(crate) async fn verifier(self: &Arc<Self>, last: u64) -> Option<Verifier> {
-        let Some(leaf) = last.checked_sub(*self.first_index.get()?) else { return Some(Verifier::Checksums) };
+    pub(crate) async fn verifier(self: &Arc<Self>, last: u64) -> Option<VerificationMethod> {
+        let Some(leaf) = last.checked_sub(*self.first_index.get()?) else {
+            return Some(VerificationMethod::Checksums);
+        };
         if !self.is_stuck() {
             self.wait_for_size(leaf + 1).await;
         }
@@ -58,10 +60,10 @@ impl Notary {
                 && size <= self.size()
                 && let Some(root) = self.root(size).await
             {
-                return Some(Verifier::Tree(Anchor { size, root }));
+                return Some(VerificationMethod::Tree(Anchor { size, root }));
             }
         }
-        self.is_stuck().then_some(Verifier::Checksums)
+        self.is_stuck().then_some(VerificationMethod::Checksums)
     }
 
     /// Verifies a page that begins at the log index `first`, and writes its hashes into the tree. Returns

@@ -9,10 +9,10 @@ use tokio::sync::oneshot;
 type Job = Box<dyn FnOnce() + Send>;
 
 /// A thread with the lowest scheduling priority.
-pub(super) struct Background(Worker<Job>);
+pub(super) struct LowPriorityThread(Worker<Job>);
 
-impl Background {
-    pub(super) fn start() -> io::Result<Background> {
+impl LowPriorityThread {
+    pub(super) fn start() -> io::Result<LowPriorityThread> {
         let mut is_lowered = false;
         let work = move |job: Job| {
             if !is_lowered {
@@ -22,7 +22,7 @@ impl Background {
             job();
             true
         };
-        Worker::start("notary", 1, work).map(Background)
+        Worker::start("notary", 1, work).map(LowPriorityThread)
     }
 
     /// Runs work that has no side effects. A busy machine may starve the background thread. So once `urgent`
@@ -69,14 +69,14 @@ mod tests {
 
     #[tokio::test]
     async fn only_work_that_nobody_waits_for_gives_way() {
-        let background = Background::start().expect("a thread");
+        let background = LowPriorityThread::start().expect("a thread");
         assert!(background.run(is_background_thread, pending()).await.expect("a result"));
         assert!(!background.run(is_background_thread, ready(())).await.expect("a result"));
     }
 
     #[tokio::test]
     async fn wanted_work_does_not_wait_for_a_thread_that_gets_no_time() {
-        let background = Background::start().expect("a thread");
+        let background = LowPriorityThread::start().expect("a thread");
         let end = Arc::new(Barrier::new(2));
         let (begins, mut begun) = tokio::sync::mpsc::unbounded_channel();
         let stuck = end.clone();

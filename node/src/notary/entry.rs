@@ -37,12 +37,12 @@ impl DecidedEntry {
     }
 
     /// The hashes of the decisions.
-    pub(crate) fn hashes(&self) -> Vec<TreeHash> {
+    pub(crate) fn decision_hashes(&self) -> Vec<TreeHash> {
         self.decisions.iter().map(|decision| leaf_hash(&decision.message)).collect()
     }
 
     pub(crate) fn leaf(&self) -> EntryLeaf {
-        leaf_from_hashes(self.index, self.time_ms, &self.hashes())
+        leaf_from_hashes(self.index, self.time_ms, &self.decision_hashes())
     }
 }
 

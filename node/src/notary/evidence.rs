@@ -35,16 +35,16 @@ pub(crate) fn compare(node: NodeId, ours: &NodeSignedHead, theirs: &NodeSignedHe
 
 /// Contradicting heads, in the folder `tree/contradictions/`. They stay until an operator removes them.
 #[derive(Debug)]
-pub(crate) struct Evidence {
+pub(crate) struct ContradictionStore {
     /// The folder with the evidence.
     pub(crate) dir: PathBuf,
     /// The other nodes, and the log index from which on their histories differ from ours.
     contradictions: Mutex<BTreeMap<NodeId, u64>>,
 }
 
-impl Evidence {
+impl ContradictionStore {
     /// Opens the evidence folder inside the tree's folder.
-    pub(super) fn open(tree: &Path) -> Evidence {
+    pub(super) fn open(tree: &Path) -> ContradictionStore {
         let dir = tree.join("contradictions");
         let parse_name = |(name, _): (String, PathBuf)| {
             let (node, index) = name.split_once('-')?;
@@ -52,7 +52,7 @@ impl Evidence {
         };
         let contradictions =
             files::list(&dir).unwrap_or_default().into_iter().filter_map(parse_name).collect();
-        Evidence { dir, contradictions: Mutex::new(contradictions) }
+        ContradictionStore { dir, contradictions: Mutex::new(contradictions) }
     }
 
     /// The nodes that have signed another history than this one, and the first log index that differs.
@@ -96,9 +96,9 @@ mod tests {
         assert_eq!(compare(41_000_001, &ours, &other), Comparison::Unsigned, "the key of another node");
         assert_eq!(compare(32_000_001, &ours, &other), Comparison::Different);
         let tree = tempfile::tempdir().expect("a folder");
-        Evidence::open(tree.path()).store(32_000_001, 7, &ours, &other);
+        ContradictionStore::open(tree.path()).store(32_000_001, 7, &ours, &other);
         // It outlives a restart.
-        let evidence = Evidence::open(tree.path());
+        let evidence = ContradictionStore::open(tree.path());
         assert_eq!(evidence.contradictions(), BTreeMap::from([(32_000_001, 7)]));
         let text = std::fs::read_to_string(evidence.dir.join("32000001-7")).expect("it is kept");
         assert!(text.contains(&ours.signed.to_string()) && text.contains(&other.signed.to_string()));

@@ -26,19 +26,19 @@ mod evidence;
 mod scrub;
 mod tree_files;
 
-pub(crate) use backfill::{Anchor, PageProof, Verifier};
+pub(crate) use backfill::{Anchor, PageProof, VerificationMethod};
 pub(crate) use entry::{DecidedEntry, DecidedTransaction};
 pub(crate) use evidence::{Comparison, compare};
-pub(crate) use tree_files::root_of_ends;
+pub(crate) use tree_files::root_of_frontier;
 
 use crate::health::audit_log::SECRET_FILE;
 use crate::offline::backup::first_index;
 use crate::raft::NodeId;
 use crate::trust::sender_signature::SignatureVerifier;
-use background::Background;
+use background::LowPriorityThread;
 use client::proof::tree::{self, TreeHash};
 use client::proof::{EntryLeaf, SignedHead, TreeHead, WitnessKey, WitnessSecret, origin};
-use evidence::Evidence;
+use evidence::ContradictionStore;
 use host::clock;
 use host::fault::Fault;
 use parking_lot::Mutex;
@@ -61,10 +61,10 @@ const TOLERATED_FAILURES: u64 = 3;
 /// The file with the last head that this node has signed.
 const SIGNED_HEAD_FILE: &str = "signed";
 /// The `step` in the fault for a failed read of the tree.
-const READ_STEP: &str = "read tree";
+const READ_STEP_LABEL: &str = "read tree";
 /// The kinds of damage to the tree.
-const WRONG_HASH: &str = "a hash is not the one that was written";
-const MISSING_HASHES: &str = "it lacks the hashes of entries that the journal has";
+const WRONG_HASH_DAMAGE: &str = "a hash is not the one that was written";
+const MISSING_HASHES_DAMAGE: &str = "it lacks the hashes of entries that the journal has";
 
 /// The tree of a node, and its key.
 pub(crate) struct Notary {
@@ -72,7 +72,7 @@ pub(crate) struct Notary {
     state: State,
     dir: PathBuf,
     /// Reads and hashes the pages of the journal.
-    background: Background,
+    background: LowPriorityThread,
     /// A caller waits for the log entries before this index, so they are hashed at normal priority.
     urgent_until: watch::Sender<u64>,
     seals: Option<Arc<SignatureVerifier>>,
@@ -82,7 +82,7 @@ pub(crate) struct Notary {
     size: watch::Sender<u64>,
     /// The last head that enough nodes have signed.
     pub(crate) collected: tokio::sync::Mutex<Option<SignedHead>>,
-    pub(crate) evidence: Evidence,
+    pub(crate) evidence: ContradictionStore,
     /// The reason why the tree is not up to date.
     last_error: Mutex<Option<String>>,
     /// The number of consecutive failures to extend the tree, because of an error or of a gap whose hashes
@@ -139,8 +139,9 @@ impl Notary {
         seals: Option<Arc<SignatureVerifier>>,
     ) -> Result<Notary, Fault> {
         let dir = state.dir().join("tree");
-        let background = Background::start().map_err(|error| Fault::io("start thread", &dir, error))?;
-        let evidence = Evidence::open(&dir);
+        let background =
+            LowPriorityThread::start().map_err(|error| Fault::io("start thread", &dir, error))?;
+        let evidence = ContradictionStore::open(&dir);
         let (size, _) = watch::channel(0);
         Ok(Notary {
             node,
@@ -241,14 +242,14 @@ impl Notary {
     }
 
     /// Reads the seed of the node's secret key, or creates it.
-    fn load_seed(&self) -> Result<[u8; 32], Fault> {
+    fn load_or_create_key_seed(&self) -> Result<[u8; 32], Fault> {
         let path = self.state.dir().join(SECRET_FILE);
         let stored = files::read(&path)?;
         if stored.as_ref().is_some_and(Vec::is_empty) {
             // Keep the unreadable key: the disk may recover.
             let kept = self.state.dir().join("quarantine").join(format!("{SECRET_FILE}-{}", clock::now().0));
             files::rename(&path, &kept)?;
-            let damage = Fault::corrupt(path.display(), files::UNREADABLE, "");
+            let damage = Fault::corrupt(path.display(), files::UNREADABLE_MESSAGE, "");
             self.state.record_repair(&damage, "the node has a new key: publish it (gongji witnesses)");
         }
         let Some(seed) = stored.filter(|seed| !seed.is_empty()) else {
@@ -277,7 +278,7 @@ impl Notary {
     fn open(&self, cluster: [u8; 16], applied: u64) -> Result<Tree, Fault> {
         let io_fault = |error| Fault::io("open tree", &self.dir, error);
         files::make_dir(&self.dir)?;
-        let seed = self.load_seed()?;
+        let seed = self.load_or_create_key_seed()?;
         let origin = origin(&wire::cluster_to_proto(cluster));
         let signed = self.load_signed_head()?;
 
@@ -402,12 +403,12 @@ impl Notary {
     }
 
     /// True while this node refuses to sign, because it cannot verify the sender signatures of an entry.
-    pub(crate) fn doubts(&self) -> bool {
+    pub(crate) fn has_unverified_entry(&self) -> bool {
         self.unsealed.lock().is_some()
     }
 
     /// Resumes signing if all unverified entries are among the first `size` leaves.
-    pub(crate) fn trust_leaves(&self, size: u64) {
+    pub(crate) fn resume_signing_if_covered(&self, size: u64) {
         if let Some(entry) = self.unsealed.lock().take_if(|entry| entry.last_index < self.log_index(size)) {
             tracing::warn!(
                 entry.index,
@@ -431,8 +432,8 @@ impl Notary {
                 return Ok(None);
             }
             match notary.sign_new_head(tree, size) {
-                Err(Fault::Io { step: READ_STEP, source, .. }) if host::is_unreadable(&source) => {
-                    notary.rebuild(tree, files::UNREADABLE).map(|()| None)
+                Err(Fault::Io { step: READ_STEP_LABEL, source, .. }) if host::is_unreadable(&source) => {
+                    notary.rebuild(tree, files::UNREADABLE_MESSAGE).map(|()| None)
                 }
                 signed => Ok(Some(NodeSignedHead { signed: signed?, key })),
             }
@@ -442,7 +443,7 @@ impl Notary {
 
     /// Signs a new head, after checking that the tree still has the root of the last one.
     fn sign_new_head(&self, tree: &mut Tree, size: u64) -> Result<SignedHead, Fault> {
-        let io_fault = |error| Fault::io(READ_STEP, &self.dir, error);
+        let io_fault = |error| Fault::io(READ_STEP_LABEL, &self.dir, error);
         if let Some(SignedHead { head, .. }) = &tree.signed {
             let ours = match tree::root(&tree.files, head.size) {
                 // These leaves came before a snapshot, and `continue_at` has compared them.
@@ -511,13 +512,13 @@ impl Notary {
                 Ok(path) if tree::root_of_path(hash, leaf, head.size, &path) == Some(head.root) => {
                     return Ok(Some(Inclusion::Proved { leaf, path }));
                 }
-                Ok(_) => WRONG_HASH,
+                Ok(_) => WRONG_HASH_DAMAGE,
                 Err(error) if error.kind() == ErrorKind::NotFound && notary.may_have_hole(tree) => {
                     return Ok(Some(Inclusion::InHole));
                 }
-                Err(error) if error.kind() == ErrorKind::NotFound => MISSING_HASHES,
-                Err(error) if host::is_unreadable(&error) => files::UNREADABLE,
-                Err(error) => return Err(Fault::io(READ_STEP, &notary.dir, error)),
+                Err(error) if error.kind() == ErrorKind::NotFound => MISSING_HASHES_DAMAGE,
+                Err(error) if host::is_unreadable(&error) => files::UNREADABLE_MESSAGE,
+                Err(error) => return Err(Fault::io(READ_STEP_LABEL, &notary.dir, error)),
             };
             notary.rebuild(tree, damage).map(|()| None)
         });
@@ -534,9 +535,9 @@ impl Notary {
         self.with_tree(move |tree, notary| match tree::consistency_path(&tree.files, old, size) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             Err(error) if host::is_unreadable(&error) => {
-                notary.rebuild(tree, files::UNREADABLE).map(|()| None)
+                notary.rebuild(tree, files::UNREADABLE_MESSAGE).map(|()| None)
             }
-            path => path.map(Some).map_err(|error| Fault::io(READ_STEP, &notary.dir, error)),
+            path => path.map(Some).map_err(|error| Fault::io(READ_STEP_LABEL, &notary.dir, error)),
         })
         .await
     }
@@ -548,14 +549,21 @@ impl Notary {
 
     /// The hashes that another node needs to continue the tree from `size` on, with a consistency proof from
     /// its last signed head, which has `signed` leaves. None if this node does not have them.
-    pub(crate) async fn ends(self: &Arc<Self>, size: u64, signed: u64) -> Result<Option<TreeEnds>, Fault> {
+    pub(crate) async fn ends(
+        self: &Arc<Self>,
+        size: u64,
+        signed: u64,
+    ) -> Result<Option<FrontierWithProof>, Fault> {
         self.with_tree(move |tree, _| {
             if signed > size || size > tree.files.size() {
                 return Ok(None);
             }
             // This node may lack them, too.
             let ends = tree.files.ends(size).and_then(|levels| {
-                Ok(TreeEnds { levels, consistency: tree::consistency_path(&tree.files, signed, size)? })
+                Ok(FrontierWithProof {
+                    levels,
+                    consistency: tree::consistency_path(&tree.files, signed, size)?,
+                })
             });
             Ok(ends.ok())
         })
@@ -564,9 +572,13 @@ impl Notary {
 
     /// Continues the tree after entries that this node lacks. Returns false if the hashes do not continue
     /// the last head that it has signed.
-    pub(crate) async fn continue_at(self: &Arc<Self>, size: u64, ends: TreeEnds) -> Result<bool, Fault> {
+    pub(crate) async fn continue_at(
+        self: &Arc<Self>,
+        size: u64,
+        ends: FrontierWithProof,
+    ) -> Result<bool, Fault> {
         let job = self.with_tree(move |tree, notary| {
-            let Some(root) = root_of_ends(size, &ends.levels) else { return Ok(None) };
+            let Some(root) = root_of_frontier(size, &ends.levels) else { return Ok(None) };
             if let Some(SignedHead { head, .. }) = &tree.signed
                 && !tree::continues((head.size, &head.root), (size, &root), &ends.consistency)
             {
@@ -609,7 +621,7 @@ pub(crate) struct MissingLeaves {
 
 /// The partial tiles and the proof needed to continue a tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TreeEnds {
+pub(crate) struct FrontierWithProof {
     pub(crate) levels: Vec<Vec<TreeHash>>,
     pub(crate) consistency: Vec<TreeHash>,
 }

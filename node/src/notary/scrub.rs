@@ -1,7 +1,9 @@
 //! Scrubs the notary's files, and repairs the damage that it finds.
 
 use super::tree_files::{Tile, TileCheck};
-use super::{MISSING_HASHES, Notary, READ_STEP, SECRET_FILE, SIGNED_HEAD_FILE, WRONG_HASH};
+use super::{
+    MISSING_HASHES_DAMAGE, Notary, READ_STEP_LABEL, SECRET_FILE, SIGNED_HEAD_FILE, WRONG_HASH_DAMAGE,
+};
 use host::fault::Fault;
 use state::files;
 use std::path::Path;
@@ -22,7 +24,7 @@ impl Notary {
     /// Checks some tiles of the tree, and after the last one the key and the signed head.
     pub(crate) async fn scrub(self: &Arc<Self>, first: Tile) -> Result<TreeScrubStep, Fault> {
         let scrubbed = self.with_tree(move |tree, notary| {
-            let io_fault = |error| Fault::io(READ_STEP, &notary.dir, error);
+            let io_fault = |error| Fault::io(READ_STEP_LABEL, &notary.dir, error);
             let mut next = Some(first);
             let mut bytes_read = 0;
             for _ in 0..TILES_PER_STEP {
@@ -30,8 +32,8 @@ impl Notary {
                 match tree.files.verify_tile(tile).map_err(io_fault)? {
                     TileCheck::Intact(bytes) => bytes_read += bytes,
                     TileCheck::InHole if notary.may_have_hole(tree) => {}
-                    TileCheck::InHole => return notary.rebuild(tree, MISSING_HASHES).map(|()| None),
-                    TileCheck::Damaged => return notary.rebuild(tree, WRONG_HASH).map(|()| None),
+                    TileCheck::InHole => return notary.rebuild(tree, MISSING_HASHES_DAMAGE).map(|()| None),
+                    TileCheck::Damaged => return notary.rebuild(tree, WRONG_HASH_DAMAGE).map(|()| None),
                 }
                 next = tree.files.next_tile(tile);
             }

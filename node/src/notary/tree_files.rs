@@ -16,7 +16,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 /// The number of hashes in a tile. Each full tile becomes one hash of the next level.
-const TILE_HASHES: usize = 256;
+const HASHES_PER_TILE: usize = 256;
 /// The levels of a tree with 2^64 leaves.
 const LEVELS: usize = 8;
 
@@ -94,8 +94,8 @@ impl Level {
         let mut full = Vec::new();
         for hash in hashes {
             self.partial_tile.push(*hash);
-            if self.partial_tile.len() == TILE_HASHES {
-                let Ok(tile) = tree::root(&self.partial_tile[..], TILE_HASHES as u64);
+            if self.partial_tile.len() == HASHES_PER_TILE {
+                let Ok(tile) = tree::root(&self.partial_tile[..], HASHES_PER_TILE as u64);
                 full.push(tile);
                 self.partial_tile.clear();
             }
@@ -132,7 +132,7 @@ impl TreeFiles {
     pub(super) fn ends(&self, size: u64) -> io::Result<Vec<Vec<TreeHash>>> {
         let end = |(level, files): (usize, &Level)| {
             let count = size >> (TILE_HEIGHT * level);
-            files.read(count - count % TILE_HASHES as u64, (count % TILE_HASHES as u64) as usize)
+            files.read(count - count % HASHES_PER_TILE as u64, (count % HASHES_PER_TILE as u64) as usize)
         };
         self.levels.iter().enumerate().map(end).collect()
     }
@@ -166,15 +166,14 @@ impl TreeFiles {
     /// Compares a tile with its hash in the next level, or with memory if it is not full.
     pub(super) fn verify_tile(&self, Tile { level, number }: Tile) -> io::Result<TileCheck> {
         let ours = &self.levels[level];
-        let first = number * TILE_HASHES as u64;
-        let count = ours.count.saturating_sub(first).min(TILE_HASHES as u64) as usize;
-        let is_intact =
-            ours.read(first, count).and_then(|hashes| match count {
-                0 => Ok(true),
-                TILE_HASHES => Ok(tree::root(&hashes[..], TILE_HASHES as u64)
-                    == Ok(self.levels[level + 1].read(number, 1)?[0])),
-                _ => Ok(hashes == ours.partial_tile),
-            });
+        let first = number * HASHES_PER_TILE as u64;
+        let count = ours.count.saturating_sub(first).min(HASHES_PER_TILE as u64) as usize;
+        let is_intact = ours.read(first, count).and_then(|hashes| match count {
+            0 => Ok(true),
+            HASHES_PER_TILE => Ok(tree::root(&hashes[..], HASHES_PER_TILE as u64)
+                == Ok(self.levels[level + 1].read(number, 1)?[0])),
+            _ => Ok(hashes == ours.partial_tile),
+        });
         match is_intact {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(TileCheck::InHole),
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(TileCheck::Damaged),
@@ -187,7 +186,7 @@ impl TreeFiles {
 
     /// The tile after this one, in the same level or the next.
     pub(super) fn next_tile(&self, Tile { level, number }: Tile) -> Option<Tile> {
-        let is_last = (number + 1) * TILE_HASHES as u64 >= self.levels[level].count;
+        let is_last = (number + 1) * HASHES_PER_TILE as u64 >= self.levels[level].count;
         if !is_last {
             Some(Tile { level, number: number + 1 })
         } else if level + 1 < LEVELS {
@@ -224,14 +223,14 @@ impl Subtrees for TreeFiles {
 }
 
 /// The root of a tree of this size, from its [`TreeFiles::ends`]. None if they do not fit the size.
-pub(crate) fn root_of_ends(size: u64, ends: &[Vec<TreeHash>]) -> Option<TreeHash> {
+pub(crate) fn root_of_frontier(size: u64, ends: &[Vec<TreeHash>]) -> Option<TreeHash> {
     let has_right_length = |(level, end): (usize, &Vec<TreeHash>)| {
-        end.len() as u64 == (size >> (TILE_HEIGHT * level)) % TILE_HASHES as u64
+        end.len() as u64 == (size >> (TILE_HEIGHT * level)) % HASHES_PER_TILE as u64
     };
     if ends.len() != LEVELS || !ends.iter().enumerate().all(has_right_length) {
         return None;
     }
-    let Ok(root) = tree::root(&Ends { size, ends }, size);
+    let Ok(root) = tree::root(&Frontier { size, ends }, size);
     Some(root)
 }
 
@@ -246,16 +245,16 @@ pub(super) struct Extension {
 impl Extension {
     /// Adds leaves to the [`TreeFiles::ends`] of a tree of this size. None if the ends do not fit the size.
     pub(super) fn new(size: u64, ends: &[Vec<TreeHash>], leaves: &[TreeHash]) -> Option<Extension> {
-        root_of_ends(size, ends)?;
+        root_of_frontier(size, ends)?;
         let root_of_tile = |tile: &[TreeHash]| {
-            let Ok(root) = tree::root(tile, TILE_HASHES as u64);
+            let Ok(root) = tree::root(tile, HASHES_PER_TILE as u64);
             root
         };
         let mut added = leaves.to_vec();
         let mut levels = Vec::new();
         for end in ends {
             let hashes = [&end[..], &added].concat();
-            added = hashes.as_chunks::<TILE_HASHES>().0.iter().map(|tile| root_of_tile(tile)).collect();
+            added = hashes.as_chunks::<HASHES_PER_TILE>().0.iter().map(|tile| root_of_tile(tile)).collect();
             levels.push(hashes);
         }
         Some(Extension { size: size + leaves.len() as u64, levels })
@@ -264,24 +263,24 @@ impl Extension {
     /// The root of the extended tree.
     pub(super) fn root(&self) -> Option<TreeHash> {
         let partial_tile =
-            |hashes: &Vec<TreeHash>| hashes[hashes.len() / TILE_HASHES * TILE_HASHES..].to_vec();
-        root_of_ends(self.size, &self.levels.iter().map(partial_tile).collect::<Vec<_>>())
+            |hashes: &Vec<TreeHash>| hashes[hashes.len() / HASHES_PER_TILE * HASHES_PER_TILE..].to_vec();
+        root_of_frontier(self.size, &self.levels.iter().map(partial_tile).collect::<Vec<_>>())
     }
 }
 
-struct Ends<'a> {
+struct Frontier<'a> {
     size: u64,
     ends: &'a [Vec<TreeHash>],
 }
 
-impl Subtrees for Ends<'_> {
+impl Subtrees for Frontier<'_> {
     type Error = std::convert::Infallible;
 
     fn subtree(&self, height: u32, position: u64) -> Result<TreeHash, Self::Error> {
         let level = height as usize / TILE_HEIGHT;
         let height = height % TILE_HEIGHT as u32;
         // The complete subtrees of a root lie after the last full tile of their level.
-        let before = (self.size >> (TILE_HEIGHT * level)) / TILE_HASHES as u64 * TILE_HASHES as u64;
+        let before = (self.size >> (TILE_HEIGHT * level)) / HASHES_PER_TILE as u64 * HASHES_PER_TILE as u64;
         let first = ((position << height) - before) as usize;
         tree::root(&self.ends[level][first..first + (1 << height)], 1 << height)
     }
@@ -306,14 +305,14 @@ mod tests {
             let size = size as u64;
             let Ok(expected) = root(&leaves[..], size);
             assert_eq!(root(&files, size).expect("read"), expected, "{size}");
-            assert_eq!(root_of_ends(size, &files.ends(size).expect("read")), Some(expected), "{size}");
+            assert_eq!(root_of_frontier(size, &files.ends(size).expect("read")), Some(expected), "{size}");
             let path = inclusion_path(&files, size / 2, size).expect("read");
             assert_eq!(root_of_path(leaves[size as usize / 2], size / 2, size, &path), Some(expected));
         }
         // Another node may ask for an older size.
         let Ok(older) = root(&leaves[..], 66_000);
-        assert_eq!(root_of_ends(66_000, &files.ends(66_000).expect("read")), Some(older));
-        assert_eq!(root_of_ends(66_001, &files.ends(66_000).expect("read")), None);
+        assert_eq!(root_of_frontier(66_000, &files.ends(66_000).expect("read")), Some(older));
+        assert_eq!(root_of_frontier(66_001, &files.ends(66_000).expect("read")), None);
     }
 
     #[test]

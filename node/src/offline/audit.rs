@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
 /// The number of the invariant that only the node can check: the state in memory is the same as on disk.
-const MEMORY_MATCHES_DISK: u32 = 18;
+const MEMORY_INVARIANT_NUMBER: u32 = 18;
 
 /// The progress of an audit.
 #[derive(Debug, Default)]
@@ -88,13 +88,13 @@ pub fn audit(state: &State, node: NodeId, progress: &AuditProgress) -> Result<pb
 fn compare_memory_with_disk(same: u64, different: u64) -> (pb::AuditedInvariant, Option<pb::AuditFinding>) {
     let what = "parts of the state that are the same in memory and on disk".into();
     let finding = (different > 0).then(|| pb::AuditFinding {
-        invariant: MEMORY_MATCHES_DISK,
+        invariant: MEMORY_INVARIANT_NUMBER,
         place: "the state in memory".into(),
         what: "it is not the one on disk".into(),
     });
     (
         pb::AuditedInvariant {
-            number: MEMORY_MATCHES_DISK,
+            number: MEMORY_INVARIANT_NUMBER,
             what,
             checked: same + different,
             findings: different,

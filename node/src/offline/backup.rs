@@ -53,7 +53,7 @@ use crate::offline::data_dir::DataDir;
 use crate::raft::log::{LogSettings, LogStore};
 use crate::raft::types::founding_membership;
 use crate::raft::{Member, NodeId};
-use crate::trust::revocations::{RECEIVED_LISTS, restore_revocation_lists};
+use crate::trust::revocations::{RECEIVED_LISTS_FOLDER, restore_revocation_lists};
 use bytes::Bytes;
 use host::clock;
 use host::fault::Fault;
@@ -366,15 +366,15 @@ fn explain_mismatch(fault: Fault, head: &ArchiveHead, reached: u64) -> Fault {
 /// written, or the data directory is in use.
 pub fn restore(plan: &RestorePlan, founder: &Founder) -> Result<NewCluster, Fault> {
     // A rebuild takes long, so a wrong clock is refused before it.
-    founding_time(founder, plan.until, clock::now())?;
+    choose_founding_time(founder, plan.until, clock::now())?;
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
     let last = LogId { term: plan.backup.term, node: plan.backup.node, index: plan.until };
     let founded = rebuild(plan, &data_dir.path).and_then(|state| {
-        Restore::write_earlier(Restore::of(&plan.backup.cluster).as_slice(), &data_dir.path)?;
+        Restore::write_earlier_restores(Restore::of(&plan.backup.cluster).as_slice(), &data_dir.path)?;
         let written = plan.archives.is_empty().then_some(Stamp(plan.backup.written));
         bootstrap(founder, &data_dir, state, last, written, plan.backup.panicked_version.clone())
     });
-    founded.inspect_err(|_| clear(&data_dir.path))
+    founded.inspect_err(|_| remove_built_state(&data_dir.path))
 }
 
 /// Creates a new cluster whose state has the entries that `fill` applies. `fill` returns the last one. Fails
@@ -386,13 +386,13 @@ pub fn create<E: From<Fault>>(
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
     let state = State::open(&data_dir.path, StateSettings::offline())?;
     let founded = fill(&state).and_then(|last| Ok(bootstrap(founder, &data_dir, state, last, None, None)?));
-    founded.inspect_err(|_| clear(&data_dir.path))
+    founded.inspect_err(|_| remove_built_state(&data_dir.path))
 }
 
 /// Removes a state that was built in a directory, so that the operator can try again. If a file
 /// cannot be removed, the next try reports that the directory is not empty.
-fn clear(dir: &Path) {
-    for name in ["snap", "sm", "quarantine", "journal", "log", RECEIVED_LISTS] {
+fn remove_built_state(dir: &Path) {
+    for name in ["snap", "sm", "quarantine", "journal", "log", RECEIVED_LISTS_FOLDER] {
         std::fs::remove_dir_all(dir.join(name)).ok();
     }
     std::fs::remove_file(dir.join("VOTE")).ok();
@@ -410,7 +410,7 @@ fn bootstrap(
     last_clock: Option<Stamp>,
     panicked: Option<String>,
 ) -> Result<NewCluster, Fault> {
-    let time = founding_time(founder, last.index, clock::now())?;
+    let time = choose_founding_time(founder, last.index, clock::now())?;
     let node = founder.node;
     let cluster = restores::restored_cluster_id(time, last.index);
     let ledger_time = state.applied().time;
@@ -440,7 +440,7 @@ fn bootstrap(
 }
 
 /// The first index in the log of a cluster that has reached an index. It is 0, except for a restored
-/// cluster. That one begins at the time in its id, as in [`founding_time`].
+/// cluster. That one begins at the time in its id, as in [`choose_founding_time`].
 pub(crate) fn first_index(cluster: [u8; 16], reached: u64) -> u64 {
     let begins = founded_at(cluster).0 * MAX_ENTRIES_PER_MS;
     if reached < begins { 0 } else { begins }
@@ -455,7 +455,7 @@ pub(crate) fn founded_at(cluster: [u8; 16]) -> Stamp {
 
 /// Returns the time for the id of a new cluster, from which its first log index is derived. No cluster can
 /// have reached that index yet: neither the old one, nor another one that was restored from it.
-fn founding_time(founder: &Founder, restored_index: u64, now: Stamp) -> Result<Stamp, Fault> {
+fn choose_founding_time(founder: &Founder, restored_index: u64, now: Stamp) -> Result<Stamp, Fault> {
     let index = restored_index.max(founder.used_index);
     let Some(lead_ms) = (index / MAX_ENTRIES_PER_MS).checked_sub(now.0) else { return Ok(now) };
     if !founder.is_clock_right {

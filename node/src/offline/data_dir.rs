@@ -10,7 +10,7 @@
 //! file at each start and every hour. So even a backup that is restored in place is recognized as one. A copy
 //! is opened only if the operator says so, and then the node does not vote until it has caught up.
 
-use crate::raft::types::Instance;
+use crate::raft::types::DataDirId;
 use host::fault::Fault;
 use parking_lot::Mutex;
 use state::files;
@@ -47,7 +47,7 @@ const LEFTOVER_FILES: [&str; 5] = [LOCK, UNFINISHED, "UNFINISHED.tmp", "VERSION.
 
 /// The expected state of a data directory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Expected {
+pub enum ExpectedDirState {
     /// The directory exists, and nobody has moved it since the node's last stop.
     #[default]
     Existing,
@@ -63,7 +63,7 @@ pub struct DataDir {
     pub(crate) path: PathBuf,
     pub(crate) node: u64,
     /// The directory's own id.
-    pub(crate) instance: Instance,
+    pub(crate) instance: DataDirId,
     cluster: Mutex<Option<[u8; 16]>>,
     _lock: DirLock,
 }
@@ -82,10 +82,10 @@ impl Drop for DirLock {
 }
 
 #[derive(Default)]
-struct Version {
+struct VersionFile {
     format: u64,
     node: u64,
-    instance: Instance,
+    instance: DataDirId,
     /// The id of the file when this was written: see [`host::file_id`].
     recorded_file_id: String,
     /// The id of the file from which this was read. It differs in a copy.
@@ -96,10 +96,10 @@ struct Version {
 impl DataDir {
     /// Opens the directory of a node, or creates it if the node is new. Fails if the directory belongs to
     /// something else, is missing, is a copy, is in use, or cannot be read or written.
-    pub fn open_for(path: &Path, node: u64, expected: Expected) -> Result<DataDir, Fault> {
+    pub fn open_for_node(path: &Path, node: u64, expected: ExpectedDirState) -> Result<DataDir, Fault> {
         let version = match read_version(&path.join(VERSION))? {
             Some(version) => version,
-            None if expected == Expected::New && !is_partly_restored(path) => {
+            None if expected == ExpectedDirState::New && !is_partly_restored(path) => {
                 let dir = DataDir::reserve(path, node)?;
                 dir.write_version(None)?;
                 return Ok(dir);
@@ -107,8 +107,8 @@ impl DataDir {
             None => return Err(missing_fault(path, node)),
         };
         check_format_and_node(path, &version, node)?;
-        let dir = DataDir::locked(path, &version)?;
-        if expected == Expected::Copied {
+        let dir = DataDir::lock_with_version(path, &version)?;
+        if expected == ExpectedDirState::Copied {
             // The mark is written first, because later starts cannot see that the directory is a copy. It is
             // written even if the file id is unchanged, which is the case after a whole disk was reverted.
             files::replace(&path.join(COPIED), b"")?;
@@ -143,7 +143,7 @@ impl DataDir {
         Ok(DataDir { path: path.to_path_buf(), node, instance, cluster, _lock: lock })
     }
 
-    fn locked(path: &Path, version: &Version) -> Result<DataDir, Fault> {
+    fn lock_with_version(path: &Path, version: &VersionFile) -> Result<DataDir, Fault> {
         Ok(DataDir {
             path: path.to_path_buf(),
             node: version.node,
@@ -162,7 +162,7 @@ impl DataDir {
             return Err(listed.err().unwrap_or_else(unnamed));
         };
         check_format_and_node(path, &version, version.node)?;
-        DataDir::locked(path, &version)
+        DataDir::lock_with_version(path, &version)
     }
 
     /// True from the first start with a copied directory until [`DataDir::set_caught_up`].
@@ -222,7 +222,7 @@ impl DataDir {
             if let Some(cluster) = cluster {
                 text += &format!("cluster {}\n", Uuid::from_bytes(cluster));
             }
-            Ok(text.clone() + &check_line(&text))
+            Ok(text.clone() + &checksum_line(&text))
         })?;
         files::remove(&self.path.join(UNFINISHED))?;
         *self.cluster.lock() = cluster;
@@ -253,7 +253,7 @@ fn remove_restored_files(path: &Path) -> Result<(), Fault> {
 }
 
 /// The last line of `VERSION`, a checksum. Without it, a flipped bit could name another node or cluster.
-fn check_line(text: &str) -> String {
+fn checksum_line(text: &str) -> String {
     format!("check {:08x}\n", crc32fast::hash(text.as_bytes()))
 }
 
@@ -298,7 +298,7 @@ fn read_with_file_id(path: &Path) -> io::Result<(Vec<u8>, String)> {
     })
 }
 
-fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
+fn read_version(path: &Path) -> Result<Option<VersionFile>, Fault> {
     let damaged = |what: &str| {
         let hint = "keep the directory for study, and replace this node under a new id: gongji start --new, gongji cluster replace";
         Fault::corrupt(path.display(), what, hint)
@@ -306,7 +306,7 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
     let (bytes, actual_file_id) = match read_with_file_id(path) {
         Ok(read) => read,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) if host::is_unreadable(&error) => return Err(damaged(files::UNREADABLE)),
+        Err(error) if host::is_unreadable(&error) => return Err(damaged(files::UNREADABLE_MESSAGE)),
         Err(error) => return Err(Fault::io("read VERSION", path, error)),
     };
 
@@ -321,13 +321,14 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
     let wrong = |key: &str| damaged(&format!("its {key} is wrong or missing"));
     let number = |key| fields.get(key)?.parse::<u64>().ok();
     let (format, node) = number("format").zip(number("node")).ok_or_else(|| wrong("format or node"))?;
-    if fields.contains_key("check") && !text.ends_with(&check_line(text.split("check ").next().unwrap_or("")))
+    if fields.contains_key("check")
+        && !text.ends_with(&checksum_line(text.split("check ").next().unwrap_or("")))
     {
         return Err(damaged("its checksum does not match"));
     }
     if format != FORMAT {
         // Other formats have other lines, and are refused by their number.
-        return Ok(Some(Version { format, node, actual_file_id, ..Version::default() }));
+        return Ok(Some(VersionFile { format, node, actual_file_id, ..VersionFile::default() }));
     }
     if let Some(key) = fields.keys().find(|key| !VERSION_KEYS.contains(key)) {
         return Err(damaged(&format!("line {key:?} is not understood")));
@@ -343,7 +344,7 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
     };
     let instance = id("instance", |id| id.simple().to_string())?.ok_or_else(|| wrong("instance"))?;
     let file = fields.get("file").ok_or_else(|| wrong("file"))?.to_string();
-    Ok(Some(Version {
+    Ok(Some(VersionFile {
         format,
         node,
         instance,
@@ -353,7 +354,7 @@ fn read_version(path: &Path) -> Result<Option<Version>, Fault> {
     }))
 }
 
-fn check_format_and_node(path: &Path, version: &Version, node: u64) -> Result<(), Fault> {
+fn check_format_and_node(path: &Path, version: &VersionFile, node: u64) -> Result<(), Fault> {
     let format = format!("its format is {}, this binary reads {FORMAT}", version.format);
     if version.format > FORMAT {
         return Err(Fault::wrong_directory(path, format, "start it with the newer gongji that wrote it"));

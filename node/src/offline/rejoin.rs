@@ -4,9 +4,9 @@
 //! of its own, and is bound to the new cluster before the node first starts. So it refuses every message of
 //! the old one.
 
-use super::data_dir::{DataDir, Expected};
+use super::data_dir::{DataDir, ExpectedDirState};
 use crate::raft::{Member, NodeId, load_members};
-use crate::trust::revocations::RECEIVED_LISTS;
+use crate::trust::revocations::RECEIVED_LISTS_FOLDER;
 use host::fault::Fault;
 use state::files;
 use std::collections::BTreeMap;
@@ -55,20 +55,24 @@ impl FormerDirectory {
 
 /// Creates an empty directory for a member of a cluster. It keeps the revocation lists of the `former` one,
 /// because the restore may have lost the latest.
-pub fn create_member(
+pub fn create_member_dir(
     path: &Path,
     node: NodeId,
     cluster: [u8; 16],
     former: Option<&Path>,
 ) -> Result<(), Fault> {
-    let directory = DataDir::open_for(path, node, Expected::New)?;
+    let directory = DataDir::open_for_node(path, node, ExpectedDirState::New)?;
     directory.set_cluster(cluster)?;
-    let Some(lists) = former.map(|former| former.join(RECEIVED_LISTS)).filter(|lists| lists.exists()) else {
+    let Some(lists) = former.map(|former| former.join(RECEIVED_LISTS_FOLDER)).filter(|lists| lists.exists())
+    else {
         return Ok(());
     };
-    files::make_dir(&path.join(RECEIVED_LISTS))?;
+    files::make_dir(&path.join(RECEIVED_LISTS_FOLDER))?;
     for (name, list) in files::list(&lists)? {
-        files::replace(&path.join(RECEIVED_LISTS).join(name), &files::read(&list)?.unwrap_or_default())?;
+        files::replace(
+            &path.join(RECEIVED_LISTS_FOLDER).join(name),
+            &files::read(&list)?.unwrap_or_default(),
+        )?;
     }
     Ok(())
 }

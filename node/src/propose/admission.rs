@@ -40,9 +40,9 @@ const MIN_LATENCY_SECONDS: f64 = 1e-6;
 
 /// Decides which messages are admitted. Clones share their state.
 #[derive(Clone)]
-pub(super) struct AdmissionControl(Arc<Mutex<Loads>>);
+pub(super) struct AdmissionControl(Arc<Mutex<LaneLoads>>);
 
-struct Loads {
+struct LaneLoads {
     /// For each lane, the admitted transactions that have no answer yet.
     in_flight: [usize; Lane::COUNT],
     /// For each lane, the number of transactions in flight at which it refuses more.
@@ -55,7 +55,7 @@ struct Loads {
 
 impl AdmissionControl {
     pub(super) fn new() -> AdmissionControl {
-        AdmissionControl(Arc::new(Mutex::new(Loads {
+        AdmissionControl(Arc::new(Mutex::new(LaneLoads {
             in_flight: [0; Lane::COUNT],
             limit: [INITIAL_LIMIT; Lane::COUNT],
             base_latency: None,
@@ -64,7 +64,7 @@ impl AdmissionControl {
     }
 
     /// Admits a message unless its lane is full. A lane below its limit takes a message of any length.
-    pub(super) fn admit(&self, lane: Lane, count: usize) -> Option<Admission> {
+    pub(super) fn admit(&self, lane: Lane, count: usize) -> Option<AdmissionPermit> {
         let mut loads = self.0.lock();
         let admitted_at = Instant::now();
         if loads.in_flight[lane as usize] >= loads.limit[lane as usize] {
@@ -76,7 +76,7 @@ impl AdmissionControl {
         if lane == Lane::Payment {
             loads.last_payment = Some(admitted_at);
         }
-        Some(Admission {
+        Some(AdmissionPermit {
             control: self.clone(),
             lane,
             count,
@@ -101,7 +101,7 @@ impl AdmissionControl {
 }
 
 /// The permit of an admitted message. Dropping it frees the message's share of its lane.
-pub(crate) struct Admission {
+pub(crate) struct AdmissionPermit {
     control: AdmissionControl,
     pub(super) lane: Lane,
     count: usize,
@@ -112,7 +112,7 @@ pub(crate) struct Admission {
     admitted_at: Instant,
 }
 
-impl Admission {
+impl AdmissionPermit {
     /// The lane in whose queue a leader puts the message. A few short messages go with the payments, because
     /// entries of their own would each cost a sync and a round of messages between nodes.
     pub(super) fn queue(&self) -> Lane {
@@ -153,7 +153,7 @@ impl Admission {
     }
 }
 
-impl Drop for Admission {
+impl Drop for AdmissionPermit {
     /// A message that was too slow lowers its lane's limit, also if its caller has given up.
     fn drop(&mut self) {
         let mut loads = self.control.0.lock();

@@ -117,7 +117,7 @@ pub(super) fn answer_waiters(waiters: Vec<Waiter>, mut decision: Decision) {
 }
 
 /// Transactions that become one log entry.
-pub(super) struct Group {
+pub(super) struct EntryGroup {
     pub(super) lane: Lane,
     pub(super) content: SignedTransactions,
     pub(super) submitter: Submitter,
@@ -183,7 +183,7 @@ impl Batcher {
     /// Forwarded submissions share no group with those of this node's clients. A leader gets the two kinds
     /// mixed, so a group skips the other kind, which makes the next group. Otherwise, each change of kind
     /// would cost a round trip.
-    async fn next_group(&mut self, max_len: impl Fn() -> usize) -> Option<Group> {
+    async fn next_group(&mut self, max_len: impl Fn() -> usize) -> Option<EntryGroup> {
         let first = match self.take_waiting() {
             Some(submission) => submission,
             None => self.submissions.recv().await?,
@@ -192,7 +192,7 @@ impl Batcher {
         tokio::task::yield_now().await;
 
         let Submission { content, mut bytes, submitter, waiter } = first;
-        let mut group = Group { lane: self.lane, content, submitter, waiters: vec![waiter] };
+        let mut group = EntryGroup { lane: self.lane, content, submitter, waiters: vec![waiter] };
         let max_len = max_len();
         let mut skipped = Vec::new();
         while skipped.len() < BATCH_MAX

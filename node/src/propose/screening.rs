@@ -18,15 +18,15 @@ use std::sync::OnceLock;
 pub(crate) const WOULD_PANIC_MESSAGE: &str = "meets a bug in this version of the ledger, and has no effect: tell the operators, and send it again after their upgrade";
 
 /// Finds the transactions whose rules panic.
-pub(crate) struct Screening {
+pub(crate) struct PanicScreening {
     state: State,
     /// Known once the node has a membership.
     is_on: OnceLock<bool>,
 }
 
-impl Screening {
-    pub(super) fn new(state: State) -> Screening {
-        Screening { state, is_on: OnceLock::new() }
+impl PanicScreening {
+    pub(super) fn new(state: State) -> PanicScreening {
+        PanicScreening { state, is_on: OnceLock::new() }
     }
 
     /// True if a panic of this version has stopped an earlier cluster.

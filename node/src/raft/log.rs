@@ -222,11 +222,11 @@ impl LogStore {
     }
 
     /// Runs `read` under the log's lock. Reading old entries may block on the disk.
-    fn read_from<T>(&self, from: u64, read: impl FnOnce(&raft_log::RaftLog<StoredTypes>) -> T) -> T {
-        const NEWEST_ENTRIES: u64 = 16;
+    fn with_read_lock<T>(&self, from: u64, read: impl FnOnce(&raft_log::RaftLog<StoredTypes>) -> T) -> T {
+        const NONBLOCKING_TAIL_ENTRIES: u64 = 16;
         let log = self.log.read();
         let last = log.log_state().last().map_or(0, |id| id.0.index);
-        if last.saturating_sub(from) < NEWEST_ENTRIES {
+        if last.saturating_sub(from) < NONBLOCKING_TAIL_ENTRIES {
             read(&log)
         } else {
             host::run_blocking_in_place(|| read(&log))
@@ -271,7 +271,7 @@ impl LogStore {
     fn flush(&self, log: LogGuard<'_>, on_flushed: SyncCallback) -> io::Result<()> {
         *self.progress.promise.lock() = promise_of(&log);
         let on_flushed = match &self.group_commit {
-            Some(group) => group.piggyback(on_flushed),
+            Some(group) => group.attach_waiters_to_sync(on_flushed),
             None => on_flushed,
         };
         host::sync_log(
@@ -365,7 +365,7 @@ fn map_batch(mut entry: Entry, convert: fn(&Batch) -> Batch) -> Entry {
     entry
 }
 
-fn half_open(range: &impl RangeBounds<u64>) -> Range<u64> {
+fn to_half_open_range(range: &impl RangeBounds<u64>) -> Range<u64> {
     let from = match range.start_bound() {
         Bound::Included(&at) => at,
         Bound::Excluded(&at) => at + 1,
@@ -384,8 +384,8 @@ impl RaftLogReader<TypeConfig> for LogStore {
         &mut self,
         range: RB,
     ) -> Result<Vec<Entry>, io::Error> {
-        let range = half_open(&range);
-        self.read_from(range.start, |log| {
+        let range = to_half_open_range(&range);
+        self.with_read_lock(range.start, |log| {
             let mut entries = Vec::new();
             for read in log.read(range.start, range.end) {
                 let (_, StoredEntry(entry)) = self.record_read_error(read)?;
@@ -402,7 +402,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     /// Returns no entries if the first one has been purged, which an abandoned replication stream may still
     /// ask for. Sending entries after a gap would stop the followers.
     async fn limited_get_log_entries(&mut self, from: u64, until: u64) -> Result<Vec<Entry>, io::Error> {
-        self.read_from(from, |log| {
+        self.with_read_lock(from, |log| {
             let mut entries = Vec::new();
             let mut bytes = 0;
             for read in log.read(from, until) {
@@ -496,7 +496,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             bytes += entry_size(&entry);
             let id = types::from_raft_log_id(&entry.log_id());
             // The cache keeps only the bytes of a batch, because its limit counts only those.
-            (StoredLogId(id), StoredEntry(map_batch(entry, Batch::without_decoded)))
+            (StoredLogId(id), StoredEntry(map_batch(entry, Batch::without_decoded_cache)))
         }))?;
 
         let sync_times = self.sync_times.clone();

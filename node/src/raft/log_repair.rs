@@ -13,14 +13,14 @@
 
 mod peers;
 
-use super::log::chain::{Chain, Conflict};
-use super::log::salvage::{NewLog, Run, Salvage};
+use super::log::chain::{Conflict, ReconstructedLog};
+use super::log::salvage::{IntactRun, NewLog, SalvagedLog};
 use super::memberships::Memberships;
 use super::transport::ConnectionPool;
 use super::types::{Member, NodeId};
 use crate::health::start_progress::{Phase, StartProgress};
 use host::fault::Fault;
-use peers::{FetchedEntries, PeerLog, Refusal};
+use peers::{DescribeLogError, FetchedEntries, PeerLog};
 use state::{Applied, LogId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -30,10 +30,10 @@ use tokio::time::Instant;
 
 /// How long to wait for unresponsive peers. After that, the node purges the missing entries if it has applied
 /// them, or else asks for a snapshot.
-const PATIENCE: Duration = Duration::from_secs(5);
+const PEER_WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The result of one round of asking the peers.
-pub(crate) enum Round {
+pub(crate) enum RoundOutcome {
     /// This log replaces the damaged one.
     Complete(NewLog),
     /// A later round may succeed.
@@ -48,7 +48,7 @@ pub(crate) enum Round {
     Alone,
 }
 
-enum Attempt {
+enum FillOutcome {
     Complete(NewLog),
     /// None of the peers that were asked could supply a missing entry.
     Lacking {
@@ -65,13 +65,13 @@ enum Attempt {
 pub(crate) struct LogRepair<'a> {
     pool: &'a ConnectionPool,
     progress: &'a StartProgress,
-    log: Arc<Salvage>,
+    log: Arc<SalvagedLog>,
     /// The last entry in the state.
     applied: Option<LogId>,
     peers: BTreeMap<NodeId, Member>,
     /// All memberships that this node or a peer has reported.
     memberships: Memberships,
-    borrowed: Vec<Run>,
+    borrowed: Vec<IntactRun>,
     /// The peers' logs in the current survey, which is complete once all voters have answered.
     survey: BTreeMap<NodeId, PeerLog>,
     /// The answers of the last complete survey.
@@ -82,7 +82,7 @@ pub(crate) struct LogRepair<'a> {
 impl<'a> LogRepair<'a> {
     /// Begins a repair. `applied` is none if the state is damaged, too.
     pub fn new(
-        log: Arc<Salvage>,
+        log: Arc<SalvagedLog>,
         applied: Option<&Applied>,
         peers: BTreeMap<NodeId, Member>,
         pool: &'a ConnectionPool,
@@ -117,7 +117,7 @@ impl<'a> LogRepair<'a> {
     }
 
     /// Asks the peers once. Fails if the leader's log lacks an entry that this node knows to be committed.
-    pub async fn round(&mut self) -> Result<Round, Fault> {
+    pub async fn round(&mut self) -> Result<RoundOutcome, Fault> {
         let mut answers = BTreeMap::new();
         for (node, answer) in peers::describe_logs(self.pool, &self.peers).await {
             match answer {
@@ -125,39 +125,39 @@ impl<'a> LogRepair<'a> {
                     self.learn_memberships(&log.memberships);
                     answers.insert(node, log);
                 }
-                Err(Refusal::Removed) => return Ok(Round::Alone),
-                Err(Refusal::Silent) => {}
+                Err(DescribeLogError::Removed) => return Ok(RoundOutcome::Alone),
+                Err(DescribeLogError::Silent) => {}
             }
         }
 
         let has_leader = answers.values().any(|log| log.leads);
         Ok(match self.choose_log(answers).await? {
-            Round::Waiting if self.peers.is_empty() => Round::Alone,
+            RoundOutcome::Waiting if self.peers.is_empty() => RoundOutcome::Alone,
             // A leader keeps purging, so the entries after an older snapshot may be gone by the time the
             // snapshot arrives.
-            Round::NeedsState { .. } if has_leader => Round::NeedsSnapshot,
+            RoundOutcome::NeedsState { .. } if has_leader => RoundOutcome::NeedsSnapshot,
             round => round,
         })
     }
 
-    async fn choose_log(&mut self, answers: BTreeMap<NodeId, PeerLog>) -> Result<Round, Fault> {
+    async fn choose_log(&mut self, answers: BTreeMap<NodeId, PeerLog>) -> Result<RoundOutcome, Fault> {
         let lenders: BTreeSet<NodeId> = answers.keys().copied().collect();
-        if self.log.required_index().is_some() {
-            match self.complete(self.log.last().max(self.applied), &lenders).await? {
-                Attempt::Complete(log) => return Ok(Round::Complete(log)),
-                Attempt::Purged { index } => return Ok(Round::NeedsState { index }),
+        if self.log.required_applied_index().is_some() {
+            match self.fill_gaps(self.log.last().max(self.applied), &lenders).await? {
+                FillOutcome::Complete(log) => return Ok(RoundOutcome::Complete(log)),
+                FillOutcome::Purged { index } => return Ok(RoundOutcome::NeedsState { index }),
                 // The lost entry may be uncommitted, so the peers may have truncated it or never received it.
-                Attempt::Lacking { .. } | Attempt::Conflict(_) => {}
+                FillOutcome::Lacking { .. } | FillOutcome::Conflict(_) => {}
             }
         }
 
         let leaders = answers.values().filter(|log| log.leads);
         if let Some(last) = leaders.flat_map(|log| &log.ends).max() {
-            return match self.complete(Some(*last), &lenders).await? {
-                Attempt::Complete(log) => Ok(Round::Complete(log)),
-                Attempt::Purged { index } => Ok(Round::NeedsState { index }),
-                Attempt::Lacking { .. } => Ok(Round::Waiting),
-                Attempt::Conflict(Conflict { index }) => {
+            return match self.fill_gaps(Some(*last), &lenders).await? {
+                FillOutcome::Complete(log) => Ok(RoundOutcome::Complete(log)),
+                FillOutcome::Purged { index } => Ok(RoundOutcome::NeedsState { index }),
+                FillOutcome::Lacking { .. } => Ok(RoundOutcome::Waiting),
+                FillOutcome::Conflict(Conflict { index }) => {
                     self.pool.report_overruled(&self.peers, index).await;
                     Err(Fault::Overruled { index })
                 }
@@ -169,9 +169,9 @@ impl<'a> LogRepair<'a> {
             answers.values().filter(|log| log.is_elected).flat_map(|log| log.ends.last().copied());
         if let Some(last) = elected.find(|last| self.log.has_voted_for_leader_of(*last))
             && Some(last) >= self.applied
-            && let Attempt::Complete(log) = self.complete(Some(last), &lenders).await?
+            && let FillOutcome::Complete(log) = self.fill_gaps(Some(last), &lenders).await?
         {
-            return Ok(Round::Complete(log));
+            return Ok(RoundOutcome::Complete(log));
         }
 
         self.survey.extend(answers);
@@ -181,56 +181,62 @@ impl<'a> LogRepair<'a> {
     /// Reconstructs the most advanced log among the voters, after querying them all twice. The first survey
     /// finds each leader that can still count an acknowledgement of this node. The second finds what earlier
     /// leaders have committed until then.
-    async fn take_most_advanced_log(&mut self) -> Result<Round, Fault> {
+    async fn take_most_advanced_log(&mut self) -> Result<RoundOutcome, Fault> {
         let voters = self.memberships.witnesses(self.pool.node());
         let silent: Vec<NodeId> =
             voters.iter().copied().filter(|voter| !self.survey.contains_key(voter)).collect();
         if voters.is_empty() || !silent.is_empty() {
             self.progress.enter(Phase::AwaitingVoters(silent));
-            return Ok(Round::Waiting);
+            return Ok(RoundOutcome::Waiting);
         }
         let survey = std::mem::take(&mut self.survey);
         // The second survey may have found further voters.
         let has_all =
             |earlier: &BTreeMap<NodeId, PeerLog>| voters.iter().all(|voter| earlier.contains_key(voter));
         let Some(earlier) = self.earlier_survey.replace(survey.clone()).filter(has_all) else {
-            return Ok(Round::Waiting);
+            return Ok(RoundOutcome::Waiting);
         };
 
         let durable = survey.values().chain(earlier.values()).filter_map(|log| log.durable).max();
         let durable = durable.max(self.log.durable()).max(self.applied);
-        let own_ends = self.log.runs().filter_map(Run::last);
+        let own_ends = self.log.runs().filter_map(IntactRun::last);
         let ends: BTreeSet<LogId> =
             survey.values().flat_map(|log| log.ends.clone()).chain(own_ends).chain(durable).collect();
         let lenders = survey.keys().copied().collect();
         for last in ends.into_iter().rev().take_while(|last| Some(*last) >= durable) {
-            match self.complete(Some(last), &lenders).await? {
-                Attempt::Complete(log) => return Ok(Round::Complete(log)),
-                Attempt::Purged { index } => return Ok(Round::NeedsState { index }),
-                Attempt::Lacking { silent } if !silent.is_disjoint(&voters) => return Ok(Round::Waiting),
-                Attempt::Lacking { .. } | Attempt::Conflict(_) => {}
+            match self.fill_gaps(Some(last), &lenders).await? {
+                FillOutcome::Complete(log) => return Ok(RoundOutcome::Complete(log)),
+                FillOutcome::Purged { index } => return Ok(RoundOutcome::NeedsState { index }),
+                FillOutcome::Lacking { silent } if !silent.is_disjoint(&voters) => {
+                    return Ok(RoundOutcome::Waiting);
+                }
+                FillOutcome::Lacking { .. } | FillOutcome::Conflict(_) => {}
             }
         }
         self.progress.enter(Phase::EntriesLost { upto: durable.map_or(0, |id| id.index) });
-        Ok(Round::Waiting)
+        Ok(RoundOutcome::Waiting)
     }
 
     /// Fills the gaps of the log that ends in `last`, from the last gap to the first.
-    async fn complete(&mut self, last: Option<LogId>, lenders: &BTreeSet<NodeId>) -> Result<Attempt, Fault> {
+    async fn fill_gaps(
+        &mut self,
+        last: Option<LogId>,
+        lenders: &BTreeSet<NodeId>,
+    ) -> Result<FillOutcome, Fault> {
         let committed: Vec<LogId> = self.log.committed_ids().chain(self.applied).collect();
-        let mut chain = match Chain::new(last, &committed, self.log.purged) {
+        let mut chain = match ReconstructedLog::new(last, &committed, self.log.purged) {
             Ok(chain) => chain,
-            Err(conflict) => return Ok(Attempt::Conflict(conflict)),
+            Err(conflict) => return Ok(FillOutcome::Conflict(conflict)),
         };
-        let mut failures = Failures::default();
+        let mut failures = FetchFailures::default();
         let mut asked = BTreeSet::new();
         loop {
             match chain.extend(self.log.runs().chain(&self.borrowed)) {
                 Ok(true) => asked.clear(),
                 Ok(false) => {}
-                Err(conflict) => return Ok(Attempt::Conflict(conflict)),
+                Err(conflict) => return Ok(FillOutcome::Conflict(conflict)),
             }
-            let Some(hole) = chain.last_hole() else { return Ok(Attempt::Complete(chain.into_log())) };
+            let Some(hole) = chain.last_hole() else { return Ok(FillOutcome::Complete(chain.into_log())) };
             let mut unasked =
                 lenders.iter().filter(|node| !asked.contains(*node) && !failures.silent.contains(*node));
             let Some(&node) = unasked.next() else {
@@ -248,7 +254,7 @@ impl<'a> LogRepair<'a> {
         &mut self,
         node: NodeId,
         hole: RangeInclusive<u64>,
-        failures: &mut Failures,
+        failures: &mut FetchFailures,
     ) -> Result<(), Fault> {
         let wanted = *hole.start()..=hole.end().saturating_add(1);
         let Some(FetchedEntries { runs, purged }) =
@@ -277,7 +283,7 @@ impl<'a> LogRepair<'a> {
     }
 
     fn may_wait_for_peers(&self) -> bool {
-        self.started.elapsed() < PATIENCE
+        self.started.elapsed() < PEER_WAIT_TIMEOUT
     }
 
     fn first_unapplied(&self) -> u64 {
@@ -287,29 +293,29 @@ impl<'a> LogRepair<'a> {
     /// The result of an attempt in which no peer could fill a gap in `chain`.
     fn handle_unfilled_gap(
         &self,
-        chain: Chain,
+        chain: ReconstructedLog,
         hole_end: u64,
         lenders: &BTreeSet<NodeId>,
-        failures: Failures,
-    ) -> Attempt {
-        let Failures { silent, purged } = failures;
+        failures: FetchFailures,
+    ) -> FillOutcome {
+        let FetchFailures { silent, purged } = failures;
         let have_all_answered = silent.is_empty() && lenders.len() == self.peers.len();
         if !have_all_answered && self.may_wait_for_peers() {
-            return Attempt::Lacking { silent: self.peers.keys().copied().collect() };
+            return FillOutcome::Lacking { silent: self.peers.keys().copied().collect() };
         }
         if hole_end < self.first_unapplied() {
-            Attempt::Complete(chain.into_log())
+            FillOutcome::Complete(chain.into_log())
         } else if let Some(index) = purged {
-            Attempt::Purged { index }
+            FillOutcome::Purged { index }
         } else {
-            Attempt::Lacking { silent }
+            FillOutcome::Lacking { silent }
         }
     }
 }
 
 /// The reasons for which peers have not filled a hole.
 #[derive(Default)]
-struct Failures {
+struct FetchFailures {
     /// The peers that have not answered.
     silent: BTreeSet<NodeId>,
     /// The index up to which a peer has purged its log, if that includes a missing entry that this node has

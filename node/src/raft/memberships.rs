@@ -68,11 +68,11 @@ impl Memberships {
     /// The other nodes that may have been in a quorum with this node. Their answers are the best evidence
     /// available.
     pub fn witnesses(&self, own_id: NodeId) -> BTreeSet<NodeId> {
-        self.witnesses_given_intact(&BTreeSet::new(), own_id)
+        self.quorum_peers_given_intact(&BTreeSet::new(), own_id)
     }
 
     /// Like `witnesses`, but skips each set of voters in which the `intact` nodes are a quorum.
-    pub fn witnesses_given_intact(&self, intact: &BTreeSet<NodeId>, own_id: NodeId) -> BTreeSet<NodeId> {
+    pub fn quorum_peers_given_intact(&self, intact: &BTreeSet<NodeId>, own_id: NodeId) -> BTreeSet<NodeId> {
         let mut witnesses = BTreeSet::new();
         for membership in self.by_id.values() {
             for voters in membership.get_joint_config() {
@@ -164,7 +164,7 @@ pub(super) mod tests {
                 .flat_map(|next| sets.iter().filter(|set| set.is_subset(next) && set.len() * 2 > next.len()))
                 .collect();
             for answered in sets.iter().filter(|set| !set.contains(&1)) {
-                let is_enough = known.witnesses_given_intact(answered, 1).is_subset(answered);
+                let is_enough = known.quorum_peers_given_intact(answered, 1).is_subset(answered);
                 let meets_all = quorums.iter().all(|quorum| !quorum.is_disjoint(answered));
                 assert_eq!(is_enough, meets_all, "{answered:?} of {voters:?}");
             }

@@ -63,4 +63,4 @@ pub use log_filter::with_quiet_libraries;
 pub(crate) use message::VoteKind;
 pub(crate) use peer_repair::{load_members, members_of, save_members};
 pub(crate) use snapshot_progress::SnapshotProgress;
-pub use types::{Eligibility, Instance, Member, NodeId};
+pub use types::{AutopilotEligibility, DataDirId, Member, NodeId};

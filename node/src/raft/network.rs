@@ -33,13 +33,15 @@ use openraft::raft::{
 };
 use openraft::{OptionalSend, RaftNetworkFactory};
 use proto::v1::peer_client::PeerClient;
-use response::{RpcError, await_response, check_term, decode_append_response, failed, unreachable};
+use response::{
+    RpcError, await_response, check_term, decode_append_response, peer_failed_error, unreachable_error,
+};
 use state::Snapshot;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
+const OPEN_STREAM_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for a vote, unless the election timeout is longer. The voter waits for two syncs before it
 /// responds, and its disk may be slow.
 pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(20);
@@ -88,7 +90,7 @@ pub struct PeerNetwork {
 
 impl PeerNetwork {
     fn client(&self, class: TrafficClass) -> Result<PeerClient<PeerChannel>, RpcError> {
-        self.pool.client(self.to, &self.member, class).map_err(|error| unreachable(&error))
+        self.pool.client(self.to, &self.member, class).map_err(|error| unreachable_error(&error))
     }
 
     fn header(&self) -> Option<proto::v1::PeerHeader> {
@@ -147,7 +149,8 @@ impl PeerNetwork {
             self.pool.vote_calls.track(await_response(timeout, call)).await?.body
         };
 
-        let response: VoteResponseBody = types::decode("a vote", &body).map_err(|error| failed(&error))?;
+        let response: VoteResponseBody =
+            types::decode("a vote", &body).map_err(|error| peer_failed_error(&error))?;
         check_term(response.vote, request_body.vote.term)?;
         if response.granted && kind == VoteKind::Vote {
             self.pool.promises.record(self.to, Promise::new(request_body.vote, None));
@@ -192,7 +195,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             let requests = encode_requests(first, input, self.header(), &pace, self.window.clone());
             let (mut pump, body) = SendPump::new(requests);
             let responses =
-                pump.drive_while(await_response(OPEN_TIMEOUT, client.append_stream(body))).await?;
+                pump.drive_until(await_response(OPEN_STREAM_TIMEOUT, client.append_stream(body))).await?;
 
             let replies = decode_responses(pump, responses, self.window.clone(), vote.leader_id.term);
             let replies: BoxStream<'_, _> = Box::pin(replies.map(move |reply| {
@@ -257,7 +260,8 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         let message = proto::v1::TransferLeaderRequest { header, body };
         let body = await_response(option.hard_ttl(), client.transfer_leader(message)).await?.body;
 
-        let accepted: bool = types::decode("a transfer's answer", &body).map_err(|error| failed(&error))?;
+        let accepted: bool =
+            types::decode("a transfer's answer", &body).map_err(|error| peer_failed_error(&error))?;
         if accepted {
             return Ok(Ok(()));
         }

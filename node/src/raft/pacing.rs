@@ -28,19 +28,19 @@ const FULL_BATCH_BYTES: usize = 64 << 10;
 
 /// Which followers get entries without delay.
 #[derive(Debug, Default)]
-pub(super) struct Paces(Mutex<BTreeMap<NodeId, watch::Sender<bool>>>);
+pub(super) struct FollowerPacers(Mutex<BTreeMap<NodeId, watch::Sender<bool>>>);
 
-impl Paces {
+impl FollowerPacers {
     /// Starts pacing a new stream to a follower, which at first gets entries without delay. `applied` is this
     /// node's last applied index.
-    pub fn begin(&self, follower: NodeId, applied: watch::Receiver<u64>) -> Pace {
+    pub fn begin(&self, follower: NodeId, applied: watch::Receiver<u64>) -> Pacer {
         let is_needed = watch::Sender::new(true);
         self.0.lock().insert(follower, is_needed.clone());
-        Pace { is_needed, applied, matched: 0 }
+        Pacer { is_needed, applied, matched: 0 }
     }
 
     /// Sends a follower its delayed entries at once, because a request on that node waits for them.
-    pub fn hurry(&self, follower: NodeId) {
+    pub fn send_without_delay(&self, follower: NodeId) {
         if let Some(is_needed) = self.0.lock().get(&follower) {
             is_needed.send_if_modified(|is_needed| !std::mem::replace(is_needed, true));
         }
@@ -48,14 +48,14 @@ impl Paces {
 }
 
 /// Throttles the entries for one follower.
-pub(super) struct Pace {
+pub(super) struct Pacer {
     is_needed: watch::Sender<bool>,
     applied: watch::Receiver<u64>,
     /// The last index that the follower has acknowledged.
     matched: u64,
 }
 
-impl Pace {
+impl Pacer {
     /// Records an acknowledgement. Only that of a new entry changes whether the follower is needed.
     pub fn acknowledge(&mut self, index: u64) {
         if index > self.matched {
@@ -68,7 +68,7 @@ impl Pace {
 
     /// Throttles openraft's append requests. openraft puts the entries that accumulate during a delay into
     /// the next request.
-    pub fn apply_to<S>(&self, requests: S) -> impl Stream<Item = S::Item> + Send + use<S>
+    pub fn throttle_requests<S>(&self, requests: S) -> impl Stream<Item = S::Item> + Send + use<S>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin + Send,
     {
@@ -104,7 +104,7 @@ mod tests {
 
     /// A follower for which requests with so many entries of this size are always ready. It has got the first
     /// one.
-    async fn follower(paces: &Paces, entries: u64, bytes: usize) -> (Pace, Requests) {
+    async fn follower(paces: &FollowerPacers, entries: u64, bytes: usize) -> (Pacer, Requests) {
         let entry = move |index| Entry {
             log_id: to_raft_log_id(LogId { term: 1, node: 1, index }),
             payload: EntryPayload::Normal(Batch::from_bytes(vec![0; bytes].into())),
@@ -116,7 +116,7 @@ mod tests {
             entries: (0..entries).map(entry).collect(),
         };
         let pace = paces.begin(FOLLOWER, watch::channel(APPLIED).1);
-        let mut requests = pace.apply_to(futures::stream::repeat_with(request)).boxed();
+        let mut requests = pace.throttle_requests(futures::stream::repeat_with(request)).boxed();
         requests.next().await;
         (pace, requests)
     }
@@ -129,7 +129,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_a_follower_that_came_too_late_gets_batches() {
-        let (mut pace, mut requests) = follower(&Paces::default(), 1, 100).await;
+        let (mut pace, mut requests) = follower(&FollowerPacers::default(), 1, 100).await;
         assert_eq!(delay(&mut requests).await, Duration::ZERO);
         pace.acknowledge(APPLIED);
         assert_eq!(delay(&mut requests).await, BATCH_INTERVAL);
@@ -142,7 +142,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_answer_to_a_commit_index_does_not_make_a_follower_late() {
         let (applied, receiver) = watch::channel(APPLIED);
-        let mut pace = Paces::default().begin(FOLLOWER, receiver);
+        let mut pace = FollowerPacers::default().begin(FOLLOWER, receiver);
         pace.acknowledge(APPLIED + 1);
         applied.send_replace(APPLIED + 1);
         pace.acknowledge(APPLIED + 1);
@@ -151,12 +151,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_reader_does_not_wait_for_a_batch() {
-        let paces = Paces::default();
+        let paces = FollowerPacers::default();
         let (mut pace, mut requests) = follower(&paces, 1, 100).await;
         pace.acknowledge(APPLIED);
         let read = async {
             tokio::time::sleep(BATCH_INTERVAL / 5).await;
-            paces.hurry(FOLLOWER);
+            paces.send_without_delay(FOLLOWER);
         };
         assert_eq!(tokio::join!(delay(&mut requests), read).0, BATCH_INTERVAL / 5);
     }
@@ -164,7 +164,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_follower_that_lags_catches_up_at_full_speed() {
         for (entries, bytes) in [(MAX_ENTRIES_PER_APPEND, 100), (1, FULL_BATCH_BYTES)] {
-            let (mut pace, mut requests) = follower(&Paces::default(), entries, bytes).await;
+            let (mut pace, mut requests) = follower(&FollowerPacers::default(), entries, bytes).await;
             pace.acknowledge(APPLIED);
             assert_eq!(delay(&mut requests).await, Duration::ZERO);
         }

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 
 /// The timeout for fetching a part. Payments may be waiting for it.
 const PART_TIMEOUT: Duration = Duration::from_secs(5);
-const RECORDS_TIMEOUT: Duration = Duration::from_secs(30);
+const JOURNAL_FETCH_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout of `report_overruled`.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -118,6 +118,13 @@ impl ConnectionPool {
         let request =
             pb::GetRecordsRequest { header: Some(self.header(node, member)), from, most_bytes: max_bytes };
         let mut client = self.client(node, member, TrafficClass::Snapshot).ok()?;
-        Some(timeout(RECORDS_TIMEOUT, client.get_records(request)).await.ok()?.ok()?.into_inner().records)
+        Some(
+            timeout(JOURNAL_FETCH_TIMEOUT, client.get_records(request))
+                .await
+                .ok()?
+                .ok()?
+                .into_inner()
+                .records,
+        )
     }
 }

@@ -17,10 +17,10 @@ const MAX_BYTES_AHEAD: usize = 256 << 10;
 /// Runs a prefetch task for each of the next entries to be applied.
 pub struct Prefetcher {
     state: State,
-    window: Mutex<Window>,
+    window: Mutex<PrefetchWindow>,
 }
 
-struct Window {
+struct PrefetchWindow {
     /// The index of the entry that is being applied, or was applied last.
     reached: u64,
     started: BTreeMap<u64, (Batch, Task<()>)>,
@@ -28,7 +28,8 @@ struct Window {
 
 impl Prefetcher {
     pub(super) fn new(state: State) -> Prefetcher {
-        let window = Mutex::new(Window { reached: state.applied().index(), started: BTreeMap::new() });
+        let window =
+            Mutex::new(PrefetchWindow { reached: state.applied().index(), started: BTreeMap::new() });
         Prefetcher { state, window }
     }
 

@@ -10,7 +10,7 @@ use std::future::Future;
 use std::io;
 use std::time::Duration;
 
-type Seeded = DeterministicRng<TokioRuntime>;
+type SeededRuntime = DeterministicRng<TokioRuntime>;
 
 /// tokio, adapted for openraft.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ impl AsyncRuntime for Runtime {
     type Instant = <TokioRuntime as AsyncRuntime>::Instant;
     type TimeoutError = <TokioRuntime as AsyncRuntime>::TimeoutError;
     type Timeout<R, T: Future<Output = R> + OptionalSend> = <TokioRuntime as AsyncRuntime>::Timeout<R, T>;
-    type ThreadLocalRng = <Seeded as AsyncRuntime>::ThreadLocalRng;
+    type ThreadLocalRng = <SeededRuntime as AsyncRuntime>::ThreadLocalRng;
 
     fn spawn<T>(future: T) -> Task<T::Output>
     where
@@ -61,8 +61,8 @@ impl AsyncRuntime for Runtime {
 
     /// Creates a new random generator each time: only election timeouts need one.
     fn thread_rng() -> Self::ThreadLocalRng {
-        let rng = async { Seeded::thread_rng() };
-        Seeded::scope(host::random(), rng)
+        let rng = async { SeededRuntime::thread_rng() };
+        SeededRuntime::scope(host::random(), rng)
             .now_or_never()
             .expect("the future has no await, so it is ready at once")
     }

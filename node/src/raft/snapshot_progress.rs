@@ -78,13 +78,13 @@ impl SnapshotProgress {
 
     /// Describes the progress. None if no snapshot arrives.
     pub fn describe(&self) -> Option<String> {
-        const INSTALLING: &str = "a copy of the ledger has arrived and is being read";
+        const INSTALLING_TEXT: &str = "a copy of the ledger has arrived and is being read";
         if self.is_installing() {
-            return Some(INSTALLING.into());
+            return Some(INSTALLING_TEXT.into());
         }
         let Transfer { total, first, last } = self.transfer.lock().filter(Transfer::is_active)?;
         if last.received == total {
-            return Some(INSTALLING.into());
+            return Some(INSTALLING_TEXT.into());
         }
 
         let percent = last.received * 100 / total.max(1);

@@ -14,12 +14,12 @@ mod transfers;
 
 pub(super) use transfers::OutgoingSnapshot;
 
-use super::pacing::Paces;
+use super::pacing::FollowerPacers;
 use super::promises::Promises;
-use super::types::{Instance, Member, NodeId, TypeConfig};
+use super::types::{DataDirId, Member, NodeId, TypeConfig};
 use crate::trust::certificate::Certificate;
 use bytes::Bytes;
-use connection_health::{BodyKind, ConnectionHealth, monitored, status_in};
+use connection_health::{BodyKind, ConnectionHealth, monitor_body, status_in};
 use futures::future::BoxFuture;
 use open_calls::OpenCalls;
 use openraft::alias::WatchReceiverOf;
@@ -42,7 +42,7 @@ pub const MAX_PEER_MESSAGE_BYTES: usize = 2 * ledger::codec::MAX_VALUE_BYTES;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Interval and timeout of HTTP/2 pings on connections with open calls.
-const KEEP_ALIVE: Duration = Duration::from_secs(10);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// The ping timeout on the connections for entries and snapshots, where a ping queues behind bulk data on a
 /// slow link.
 const BULK_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -115,7 +115,7 @@ impl Service<GrpcRequest> for PeerChannel {
         match self {
             PeerChannel::Connected(channel, health) => {
                 let is_stream = request.uri().path().ends_with("/AppendStream");
-                let request = request.map(|body| monitored(body, health, BodyKind::Request));
+                let request = request.map(|body| monitor_body(body, health, BodyKind::Request));
                 let call = channel.call(request);
                 let health = health.clone();
                 Box::pin(async move {
@@ -132,7 +132,7 @@ impl Service<GrpcRequest> for PeerChannel {
                     } else {
                         BodyKind::Response
                     };
-                    Ok(response.map(|body| monitored(body, &health, kind)))
+                    Ok(response.map(|body| monitor_body(body, &health, kind)))
                 })
             }
             PeerChannel::Simulated { transport, from, to, class } => {
@@ -165,11 +165,11 @@ struct ChannelKey {
 #[derive(Default)]
 pub struct ConnectionPool {
     node: NodeId,
-    instance: Instance,
+    instance: DataDirId,
     /// Promises that peers made to this node.
     pub(super) promises: Promises,
     /// Which followers get entries without delay.
-    pub(super) paces: Paces,
+    pub(super) paces: FollowerPacers,
     /// This node's open requests for votes.
     pub(super) vote_calls: OpenCalls,
     /// The snapshots and entries that other nodes are receiving from this node.
@@ -186,7 +186,7 @@ pub struct ConnectionPool {
 
 impl ConnectionPool {
     /// Creates the pool of a node. A node without a cluster learns its cluster's id later.
-    pub fn new(node: NodeId, instance: Instance, cluster: Option<[u8; 16]>) -> ConnectionPool {
+    pub fn new(node: NodeId, instance: DataDirId, cluster: Option<[u8; 16]>) -> ConnectionPool {
         let cluster = cluster.map(OnceLock::from).unwrap_or_default();
         ConnectionPool { node, instance, cluster, ..ConnectionPool::default() }
     }
@@ -229,7 +229,7 @@ impl ConnectionPool {
     }
 
     /// The id of this node's data directory.
-    pub fn instance(&self) -> Instance {
+    pub fn data_dir_id(&self) -> DataDirId {
         self.instance
     }
 
@@ -336,11 +336,11 @@ impl ConnectionPool {
             return Ok(PeerChannel::Simulated { transport, from: self.node, to: address.into(), class });
         }
         let keep_alive_timeout = match class {
-            TrafficClass::Control => KEEP_ALIVE,
+            TrafficClass::Control => KEEP_ALIVE_INTERVAL,
             TrafficClass::Entries | TrafficClass::Snapshot => BULK_KEEP_ALIVE_TIMEOUT,
         };
         let endpoint = Endpoint::from_shared(format!("http://{address}"))?
-            .http2_keep_alive_interval(KEEP_ALIVE)
+            .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
             .keep_alive_timeout(keep_alive_timeout)
             .tcp_nodelay(true)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)

@@ -42,7 +42,7 @@ pub(super) type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfi
 pub(super) type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
 
 /// The random id of a node's data directory.
-pub type Instance = [u8; 16];
+pub type DataDirId = [u8; 16];
 
 /// An entry of the membership: the addresses of a member, and the data directory with which it votes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,16 +53,16 @@ pub struct Member {
     pub api: String,
     /// The id of its data directory. With another directory, the node may have forgotten its
     /// promises, so it cannot take part.
-    pub instance: Instance,
+    pub instance: DataDirId,
     /// Set while the autopilot may promote this member to a voter. Programs below rule level 6 cannot read a
     /// membership with this field.
     #[serde(with = "codec::later")]
-    pub eligibility: Option<Eligibility>,
+    pub eligibility: Option<AutopilotEligibility>,
 }
 
 /// The autopilot's settings for a member that may vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Eligibility {
+pub struct AutopilotEligibility {
     /// Of two voters, the one with the higher priority should lead.
     pub lead_priority: u32,
     /// The time after which an absent voter is replaced. It is the same for all eligible members.
@@ -242,7 +242,8 @@ mod tests {
     #[test]
     fn only_a_membership_with_an_eligible_member_takes_the_extended_encoding() {
         let log = LogId { term: 2, node: 1, index: 9 };
-        let eligible = Eligibility { lead_priority: 0, replace_after_ms: 600_000, steady_for_ms: 60_000 };
+        let eligible =
+            AutopilotEligibility { lead_priority: 0, replace_after_ms: 600_000, steady_for_ms: 60_000 };
         for (eligibility, version) in [(None, codec::VERSION), (Some(eligible), codec::EXTENDED_VERSION)] {
             let member = Member { peer: "a:1".into(), api: "a:2".into(), instance: [7; 16], eligibility };
             let bytes = founding_membership(log, 1, member.clone(), BTreeSet::new(), None);

@@ -72,7 +72,7 @@ impl Ports {
 impl Connections {
     /// Serves a starting node until `started`. Its connections then end after their open calls, and later
     /// ones are left for the running node.
-    pub async fn serve_start(
+    pub async fn serve_while_starting(
         mut self,
         node: Arc<StartingNode>,
         audit_log: Arc<AuditLog>,

@@ -9,8 +9,8 @@ use super::Settings;
 use crate::health::start_progress::Phase;
 use crate::offline::data_dir::DataDir;
 use crate::raft::log::{LogSettings, LogStore};
-use crate::raft::log_repair::{LogRepair, Round};
-use crate::raft::salvage::{self, NewLog, Salvage};
+use crate::raft::log_repair::{LogRepair, RoundOutcome};
+use crate::raft::salvage::{self, NewLog, SalvagedLog};
 use crate::raft::{Member, NodeId, load_members, members_of};
 use crate::service::peer::fetch_parts;
 use crate::service::starting::StartingNode;
@@ -35,7 +35,7 @@ const MAX_RECHECK_ROUNDS: usize = 600;
 /// The maximum number of repairs in one start. A disk that needs more is corrupting what is written to it.
 const MAX_REPAIRS: usize = 6;
 /// The repair method in the node's status, if a peer's snapshot was needed.
-const REPAIRED_FROM_SNAPSHOT: &str = "mended with the snapshot of another node";
+const SNAPSHOT_REPAIR_LABEL: &str = "mended with the snapshot of another node";
 
 /// The contents of a node's data directory.
 pub(super) struct Storage {
@@ -55,7 +55,7 @@ struct StorageOpener {
 }
 
 /// Damage that has been repaired.
-struct Repair {
+struct RepairedDamage {
     damage: Fault,
     /// How the damage was repaired, for the node's status.
     method: &'static str,
@@ -68,14 +68,14 @@ enum OpenOutcome {
         log: LogStore,
     },
     /// The node has repaired something by itself, and must open the files again.
-    Repaired(Repair),
+    Repaired(RepairedDamage),
     Damaged(Box<Damage>),
 }
 
 /// Damage for which the node may need its peers.
 struct Damage {
     fault: Fault,
-    log: Arc<Salvage>,
+    log: Arc<SalvagedLog>,
     /// The position of the state, if that is intact.
     applied: Option<Applied>,
     peers: BTreeMap<NodeId, Member>,
@@ -96,7 +96,7 @@ impl Storage {
             log: settings.log,
             starting: starting.clone(),
         };
-        let mut repairs = Vec::<Repair>::new();
+        let mut repairs = Vec::<RepairedDamage>::new();
         let mut patience = INITIAL_RECHECK_ROUNDS;
         loop {
             let is_exhausted = repairs.len() == MAX_REPAIRS;
@@ -107,13 +107,15 @@ impl Storage {
                     }
                     return Ok(Storage { data_dir, state, log });
                 }
-                OpenOutcome::Repaired(repair) if is_exhausted => return Err(unrepairable(repair.damage)),
+                OpenOutcome::Repaired(repair) if is_exhausted => {
+                    return Err(unrepairable_fault(repair.damage));
+                }
                 OpenOutcome::Repaired(repair) => repairs.push(repair),
                 OpenOutcome::Damaged(damage) if is_exhausted || data_dir.is_removed() => {
-                    return Err(unrepairable(damage.fault));
+                    return Err(unrepairable_fault(damage.fault));
                 }
                 OpenOutcome::Damaged(damage) => match opener.repair(&damage, patience).await? {
-                    Some(method) => repairs.push(Repair { damage: damage.fault, method }),
+                    Some(method) => repairs.push(RepairedDamage { damage: damage.fault, method }),
                     None => patience = MAX_RECHECK_ROUNDS.min(patience * 2),
                 },
             }
@@ -122,7 +124,7 @@ impl Storage {
 }
 
 /// The fault of a node that no peer can repair.
-fn unrepairable(damage: Fault) -> Fault {
+fn unrepairable_fault(damage: Fault) -> Fault {
     let Fault::Corrupt { place, what, .. } = damage else { return damage };
     let hint = "replace this node by one with a new id; if it is the only one: gongji recover or gongji restore (see docs/restore.md)";
     Fault::corrupt(place, what, hint)
@@ -157,7 +159,10 @@ impl StorageOpener {
             state => state,
         };
         if let Some(damage) = files.change_log(|| salvage::repair_vote_copy(&folder))? {
-            return Ok(OpenOutcome::Repaired(Repair { damage, method: "written again from the log" }));
+            return Ok(OpenOutcome::Repaired(RepairedDamage {
+                damage,
+                method: "written again from the log",
+            }));
         }
 
         // A log that opens is closed again after this statement, because a repair may replace its files.
@@ -166,7 +171,7 @@ impl StorageOpener {
             (state, Err(fault)) => (self.diagnose_log_failure(fault)?, state.ok()),
             (Err(damage), Ok(log)) => {
                 if state::salvage::quarantine_damaged_snapshots(&self.dir, log.purged_index())? {
-                    return Ok(OpenOutcome::Repaired(Repair {
+                    return Ok(OpenOutcome::Repaired(RepairedDamage {
                         damage,
                         method: "the snapshot was set aside",
                     }));
@@ -181,7 +186,7 @@ impl StorageOpener {
 
         let log = files.log()?;
         if !log.has_vote() {
-            return Err(unrepairable(fault));
+            return Err(unrepairable_fault(fault));
         }
         let applied = state.map(|state| state.applied());
         let peers = self.known_peers(applied.clone())?;
@@ -213,30 +218,30 @@ impl StorageOpener {
         tracing::warn!("{}: this node repairs it before it takes part", fault.without_hint());
         let mut rounds = 0;
         loop {
-            let round = if log.is_damaged() { repair.round().await? } else { Round::NeedsSnapshot };
+            let round = if log.is_damaged() { repair.round().await? } else { RoundOutcome::NeedsSnapshot };
             match round {
-                Round::Complete(new) => {
+                RoundOutcome::Complete(new) => {
                     let log = log.clone();
                     self.on_disk(move |opener| opener.rewrite(&log, &new)).await?;
                     return Ok(Some("written again entry by entry"));
                 }
-                Round::Alone => return Err(unrepairable(fault.clone())),
-                Round::NeedsSnapshot => {
+                RoundOutcome::Alone => return Err(unrepairable_fault(fault.clone())),
+                RoundOutcome::NeedsSnapshot => {
                     if let Some(snapshot) =
-                        self.fetch_snapshot(fault, log.required_index(), repair.peers()).await?
+                        self.fetch_snapshot(fault, log.required_applied_index(), repair.peers()).await?
                     {
                         let log = log.clone();
                         self.on_disk(move |opener| opener.install(&snapshot, &log)).await?;
-                        return Ok(Some(REPAIRED_FROM_SNAPSHOT));
+                        return Ok(Some(SNAPSHOT_REPAIR_LABEL));
                     }
                 }
-                Round::NeedsState { index } => {
+                RoundOutcome::NeedsState { index } => {
                     if let Some(snapshot) = self.fetch_snapshot(fault, Some(index), repair.peers()).await? {
                         self.on_disk(move |_| state::salvage::replace_snapshots_with(&snapshot)).await?;
-                        return Ok(Some(REPAIRED_FROM_SNAPSHOT));
+                        return Ok(Some(SNAPSHOT_REPAIR_LABEL));
                     }
                 }
-                Round::Waiting => {}
+                RoundOutcome::Waiting => {}
             }
             rounds += 1;
             // A damaged log is reopened only if it has become intact, because reopening drops the fetched
@@ -254,10 +259,10 @@ impl StorageOpener {
     }
 
     fn is_log_intact(&self) -> Result<bool, Fault> {
-        Salvage::read(&self.dir.join("log")).map(|log| !log.is_damaged())
+        SalvagedLog::read(&self.dir.join("log")).map(|log| !log.is_damaged())
     }
 
-    fn rewrite(&self, log: &Salvage, new: &NewLog) -> Result<(), Fault> {
+    fn rewrite(&self, log: &SalvagedLog, new: &NewLog) -> Result<(), Fault> {
         self.starting.progress.enter(Phase::Reading);
         self.starting.files.change_log(|| log.rewrite(self.node, new, self.log))
     }
@@ -321,7 +326,7 @@ impl StorageOpener {
         peers: &BTreeMap<NodeId, Member>,
     ) -> Result<Option<Snapshot>, Fault> {
         if peers.is_empty() {
-            return Err(unrepairable(damage.clone()));
+            return Err(unrepairable_fault(damage.clone()));
         }
         self.starting.progress.enter(Phase::FetchingSnapshot);
         // The snapshot's files arrive in the state's folders, so the state is closed.
@@ -335,7 +340,7 @@ impl StorageOpener {
             match fetch_parts::pull_snapshot(&self.starting.pool, &self.dir, *node, peers, index).await {
                 Ok(snapshot) => return Ok(Some(snapshot)),
                 Err(error) if status::reason_of(&error) == Some(Reason::NodeRemoved) => {
-                    return Err(unrepairable(damage.clone()));
+                    return Err(unrepairable_fault(damage.clone()));
                 }
                 Err(error) => tracing::debug!(node, why = error.message(), "the node sends no snapshot"),
             }
@@ -345,7 +350,7 @@ impl StorageOpener {
 
     /// Installs a peer's snapshot. The log is rewritten first. After a crash in between, the node asks for a
     /// snapshot again.
-    fn install(&self, snapshot: &Snapshot, log: &Salvage) -> Result<(), Fault> {
+    fn install(&self, snapshot: &Snapshot, log: &SalvagedLog) -> Result<(), Fault> {
         if log.is_damaged() || snapshot.applied.index() > log.committed() {
             self.rewrite(log, &log.after(snapshot.applied.log))?;
         }

@@ -14,17 +14,17 @@ use crate::propose::Proposer;
 use crate::raft::Consensus;
 use crate::read::Reads;
 use crate::service::limits::Limits;
-use crate::service::shared::{Counters, Shared, until_stop};
+use crate::service::shared::{Counters, NodeContext, until_stop};
 use crate::service::starting::StartingNode;
 use crate::tasks::autopilot::Autopilot;
 use crate::tasks::backfill::Backfill;
 use crate::tasks::gossip::Gossip;
-use crate::tasks::heads::Heads;
+use crate::tasks::heads::TreeHeadTask;
 use crate::tasks::progress::Health;
 use crate::tasks::promise_check::PromiseCheck;
-use crate::tasks::restrictions::Restrictions;
-use crate::tasks::scrub::Scrub;
-use crate::tasks::survey::Surveyor;
+use crate::tasks::restrictions::RestrictionsRecorder;
+use crate::tasks::scrub::ScrubTask;
+use crate::tasks::survey::StatusSurveyor;
 use crate::tasks::tick::Ticker;
 use crate::tasks::warnings::Warnings;
 use crate::tasks::{Tasks, audit_log};
@@ -36,7 +36,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 /// Builds a running node from its storage. The node does not serve requests yet.
-pub(super) async fn assemble(
+pub(super) async fn assemble_node(
     settings: Settings,
     storage: Storage,
     starting: &StartingNode,
@@ -102,7 +102,7 @@ pub(super) async fn assemble(
         audit_log: audit_log.clone(),
         status: Default::default(),
     });
-    let heads = Arc::new(Heads {
+    let heads = Arc::new(TreeHeadTask {
         consensus: consensus.clone(),
         pool: pool.clone(),
         peers: peers.clone(),
@@ -124,14 +124,14 @@ pub(super) async fn assemble(
         data_dir: data_dir.clone(),
         recheck: Default::default(),
     });
-    let restrictions = Arc::new(Restrictions {
+    let restrictions = Arc::new(RestrictionsRecorder {
         consensus: consensus.clone(),
         state: state.clone(),
         pool: pool.clone(),
         proposer: proposer.clone(),
         seals: seals.clone(),
     });
-    let scrub = Arc::new(Scrub {
+    let scrub = Arc::new(ScrubTask {
         consensus: consensus.clone(),
         state: state.clone(),
         pool: pool.clone(),
@@ -153,7 +153,7 @@ pub(super) async fn assemble(
         audit_log: audit_log.clone(),
         overruled_peers: Default::default(),
     });
-    let surveyor = Arc::new(Surveyor {
+    let surveyor = Arc::new(StatusSurveyor {
         state: state.clone(),
         health: health.clone(),
         warnings: warnings.clone(),
@@ -170,7 +170,7 @@ pub(super) async fn assemble(
     };
 
     let has_sessions = settings.keyring.is_some() && settings.console.drill.is_none();
-    let shared = Arc::new(Shared {
+    let shared = Arc::new(NodeContext {
         consensus,
         state,
         proposer,
@@ -207,7 +207,7 @@ pub(super) async fn assemble(
     });
 
     start_tasks(&shared, &settings);
-    spawn(&shared, "the replay", record_replay(shared.clone(), last_log_index));
+    spawn(&shared, "the replay", record_replayed_decisions(shared.clone(), last_log_index));
     let watchdog = watch_for_faults(shared.clone(), gossip, promises_sender, settings.raft.keep_entries);
     shared.fatal.spawn_critical("the watchdog", watchdog);
     let leadership = shared.consensus.clone().maintain_leadership(until_stop(shared.stopping.clone()));
@@ -215,8 +215,8 @@ pub(super) async fn assemble(
     Ok(Node { shared, stop, servers: Vec::new() })
 }
 
-fn start_tasks(shared: &Shared, settings: &Settings) {
-    let Shared { tasks, consensus, state, proposer, .. } = shared;
+fn start_tasks(shared: &NodeContext, settings: &Settings) {
+    let NodeContext { tasks, consensus, state, proposer, .. } = shared;
     // A restored node must require sender signatures before it serves its first client.
     tasks.restrictions.follow();
     spawn(shared, "the restrictions", tasks.restrictions.clone().run());
@@ -237,7 +237,7 @@ fn start_tasks(shared: &Shared, settings: &Settings) {
 }
 
 /// Runs a task until the node stops. Its panic stops the node.
-fn spawn(shared: &Shared, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
+fn spawn(shared: &NodeContext, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
     let stop = until_stop(shared.stopping.clone());
     shared.fatal.spawn_critical(name, async move {
         tokio::select! {
@@ -249,7 +249,7 @@ fn spawn(shared: &Shared, name: &'static str, task: impl Future<Output = ()> + S
 }
 
 /// Records the number of decisions after the replay at startup, so that the metrics do not count them twice.
-async fn record_replay(shared: Arc<Shared>, last_log_index: u64) {
+async fn record_replayed_decisions(shared: Arc<NodeContext>, last_log_index: u64) {
     let mut applied = shared.applied.clone();
     if applied.wait_for(|applied| *applied >= last_log_index).await.is_ok() {
         shared.counters.replayed.get_or_init(|| shared.state.decisions());
@@ -259,7 +259,7 @@ async fn record_replay(shared: Arc<Shared>, last_log_index: u64) {
 /// Reports a fault when consensus has stopped, the state is damaged, or this node differs from the others.
 /// The comparison of clocks and log compaction run in the same task.
 async fn watch_for_faults(
-    shared: Arc<Shared>,
+    shared: Arc<NodeContext>,
     gossip: Gossip,
     promises_checked: watch::Sender<bool>,
     keep_entries: u64,

@@ -7,7 +7,7 @@
 
 use crate::peers::{Peers, StatusDetail};
 use crate::raft::NodeId;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use ::ledger::rules::ActivateRules;
 use ::ledger::{Answer, Call, Outcome, Position, Transaction};
 use proto::v1::Reason;
@@ -26,7 +26,7 @@ pub(super) enum ActivationRefusal {
 
 /// The highest rule level that a member's program knows.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct KnownLevel {
+struct SupportedRuleLevel {
     level: u32,
     node: NodeId,
 }
@@ -34,7 +34,7 @@ struct KnownLevel {
 /// Returns for each transaction why it must stay out of the log, if it must. The list is empty if no
 /// transaction activates rules.
 pub(super) async fn screen_activations(
-    shared: &Shared,
+    shared: &NodeContext,
     transactions: &[Transaction],
 ) -> Result<Vec<Option<ActivationRefusal>>, Reason> {
     let level_of = |transaction: &Transaction| match transaction.call {
@@ -65,10 +65,10 @@ pub(super) async fn screen_activations(
             continue;
         }
         if lowest.is_none() {
-            lowest = lowest_known_level(&shared.peers).await;
+            lowest = lowest_supported_level(&shared.peers).await;
         }
         match lowest {
-            Some(KnownLevel { level: known, node }) if known < u32::from(level) => {
+            Some(SupportedRuleLevel { level: known, node }) if known < u32::from(level) => {
                 let message = format!(
                     "is not known to node {node}, whose program knows levels up to {known}: upgrade it first"
                 );
@@ -83,10 +83,10 @@ pub(super) async fn screen_activations(
 
 /// The lowest level that another member supports, and that member. Unreachable members are skipped: `gongji
 /// upgrade finalize` requires `--without` for them.
-async fn lowest_known_level(peers: &Peers) -> Option<KnownLevel> {
+async fn lowest_supported_level(peers: &Peers) -> Option<SupportedRuleLevel> {
     let statuses = peers.statuses(StatusDetail::Full).await.into_iter();
     statuses
-        .filter_map(|(node, reply)| Some(KnownLevel { level: reply.status?.known_rule_level, node }))
+        .filter_map(|(node, reply)| Some(SupportedRuleLevel { level: reply.status?.known_rule_level, node }))
         .min()
 }
 

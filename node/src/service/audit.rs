@@ -3,7 +3,7 @@
 
 use super::fault_status;
 use crate::offline::audit::{self, AuditError, AuditProgress};
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use proto::status;
 use proto::v1::{self as pb, Reason, audit_response::Kind};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub(super) type AuditMessage = Result<pb::AuditResponse, Status>;
 
 /// Starts an audit, unless one is running. Returns its progress reports and the final report.
 pub(super) fn start(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     permits: &Arc<Semaphore>,
 ) -> Result<mpsc::Receiver<AuditMessage>, Status> {
     let permit =

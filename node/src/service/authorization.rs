@@ -6,7 +6,7 @@
 use super::activation::is_level_active;
 use crate::health::audit_log::AccessKind;
 use crate::listener::Origin;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use crate::trust::identity::Identity;
 use ::ledger::id::KeyFingerprint;
 use ::ledger::state::{
@@ -23,7 +23,7 @@ use std::ops::Deref;
 use tonic::{Request, Status};
 
 /// The metadata key for the person on whose behalf the platform asks.
-const PERSON_METADATA: &str = proto::PERSON;
+const PERSON_METADATA_KEY: &str = proto::PERSON;
 
 /// The sender of a query, and the person on whose behalf the platform asks.
 #[derive(Clone, Debug)]
@@ -52,7 +52,7 @@ impl<T> Checked<T> {
     }
 
     /// Takes an answer that has only what this check covers.
-    pub(super) fn covers<U>(self, answer: U) -> Checked<U> {
+    pub(super) fn with_covered_answer<U>(self, answer: U) -> Checked<U> {
         Checked(answer)
     }
 
@@ -100,8 +100,9 @@ impl Parties {
 impl Viewer {
     pub(super) fn of<T>(request: &Request<T>) -> Result<Viewer, Status> {
         let identity = Identity::of(request.extensions())?;
-        let person = request.metadata().get(PERSON_METADATA).map(|value| value.to_str().unwrap_or_default());
-        let person = person.map(|value| wire::person_from_proto(PERSON_METADATA, value)).transpose()?;
+        let person =
+            request.metadata().get(PERSON_METADATA_KEY).map(|value| value.to_str().unwrap_or_default());
+        let person = person.map(|value| wire::person_from_proto(PERSON_METADATA_KEY, value)).transpose()?;
         let key = request.metadata().get(proto::KEY_FINGERPRINT);
         let key = key.and_then(|value| wire::parse_fingerprint(value.to_str().ok()?).ok());
         Ok(Viewer { origin: Origin::of(request.extensions()), identity, person, key })
@@ -113,7 +114,7 @@ impl Viewer {
 
     /// Buffers an entry for the audit log that says whose records the viewer reads. The app needs none,
     /// because it shows persons only their own records.
-    pub(super) fn buffer_audit_entry(&self, shared: &Shared, kind: AccessKind, subject: &str) {
+    pub(super) fn buffer_audit_entry(&self, shared: &NodeContext, kind: AccessKind, subject: &str) {
         if let Some(log) = &shared.audit_log
             && !self.identity.is_app()
         {
@@ -122,12 +123,12 @@ impl Viewer {
     }
 
     /// Buffers a single audit log entry for a whole request, such as a list.
-    pub(super) fn note_access(&self, shared: &Shared, subject: &str) {
+    pub(super) fn note_access(&self, shared: &NodeContext, subject: &str) {
         self.buffer_audit_entry(shared, AccessKind::Request, subject);
     }
 
     /// Writes an access to the audit log at once. The ledger must not be locked.
-    pub(super) fn record_access(&self, shared: &Shared, subject: &str) {
+    pub(super) fn write_access_now(&self, shared: &NodeContext, subject: &str) {
         self.note_access(shared, subject);
         if let Some(log) = &shared.audit_log {
             log.write_accesses();
@@ -136,7 +137,7 @@ impl Viewer {
 
     /// True if the viewer is authorized to act for a caller.
     fn speaks_for(&self, state: &State, caller: &Caller) -> bool {
-        self.identity.speaks_for(caller, || area_of(state, caller))
+        self.identity.speaks_for(caller, || institution_areas(state, caller))
     }
 
     /// True if the viewer may watch the decision about a caller's transaction at this position.
@@ -170,17 +171,17 @@ impl Viewer {
 
     /// True if the app asks for the records of its own user, whom the ledger does not know yet. All lists are
     /// then empty.
-    pub(super) fn is_new_user(&self, state: &State, person: Person) -> bool {
+    pub(super) fn is_unenrolled_app_user(&self, state: &State, person: Person) -> bool {
         self.person == Some(person) && self.identity.is_app() && state.find_person(person).is_none()
     }
 
     /// True if the viewer may see this record.
-    pub(super) fn may_see(&self, state: &State, record: impl Visible) -> bool {
+    pub(super) fn may_see(&self, state: &State, record: impl AccessControlled) -> bool {
         record.parties(state).is_none_or(|parties| self.is_party(state, &parties))
     }
 
     /// Returns a record if the viewer may see it.
-    pub(super) fn check<R: Visible>(&self, state: &State, record: R) -> Option<Checked<R>> {
+    pub(super) fn check<R: AccessControlled>(&self, state: &State, record: R) -> Option<Checked<R>> {
         self.may_see(state, record).then_some(Checked(record))
     }
 
@@ -232,7 +233,7 @@ impl Viewer {
 
         // An agency reads the records of its area, of areas that were merged into it, and of its persons.
         let named_areas = parties.areas.iter().flat_map(|area| [*area, state.effective_area(*area)]);
-        let persons_areas = parties.persons().flat_map(|person| areas_of(state, person));
+        let persons_areas = parties.persons().flat_map(|person| person_areas(state, person));
         named_areas.chain(persons_areas).any(|area| speaks_for(Caller::Agency(area)))
     }
 
@@ -262,26 +263,26 @@ impl Viewer {
 }
 
 /// The local office and the pooling area of a caller, if it is an institution.
-fn area_of(state: &State, caller: &Caller) -> Option<[Area; 2]> {
+fn institution_areas(state: &State, caller: &Caller) -> Option<[Area; 2]> {
     let Caller::Institution(institution) = *caller else { return None };
     state.institutions.get(institution).map(|record| state.agencies_of(record.area))
 }
 
-/// Like `area_of`, but reads this node's state.
-fn registered_area(shared: &Shared, attempt: Attempt, caller: &Caller) -> Option<[Area; 2]> {
-    area_of(&*shared.state.reader(attempt).ok()?, caller)
+/// Like `institution_areas`, but reads this node's state.
+fn read_institution_areas(shared: &NodeContext, attempt: Attempt, caller: &Caller) -> Option<[Area; 2]> {
+    institution_areas(&*shared.state.reader(attempt).ok()?, caller)
 }
 
 /// Catches up with the leader if an agency seems unauthorized for an institution, which may have been
 /// registered a moment ago.
-async fn refresh_institutions(
-    shared: &Shared,
+async fn catch_up_on_institutions(
+    shared: &NodeContext,
     identity: &Identity,
     callers: &[Caller],
 ) -> Result<(), Status> {
     let may_be_stale = |attempt, caller: &Caller| {
         matches!(caller, Caller::Institution(_))
-            && !identity.speaks_for(caller, || registered_area(shared, attempt, caller))
+            && !identity.speaks_for(caller, || read_institution_areas(shared, attempt, caller))
     };
     let check = |attempt| ready(overlap(callers, |caller| may_be_stale(attempt, caller)));
     if identity.is_agency() && retry(check).await.contains(&true) {
@@ -294,18 +295,18 @@ async fn refresh_institutions(
 ///
 /// Staff may send gifts only if `may_give`: through a desk, where a large gift needs two-person approval.
 pub(super) async fn authorize_transactions(
-    shared: &Shared,
+    shared: &NodeContext,
     identity: &Identity,
     transactions: &[Transaction],
     may_give: bool,
 ) -> Result<Vec<bool>, Status> {
     if identity.is_agency() {
         let callers: Vec<Caller> = transactions.iter().map(|transaction| transaction.caller).collect();
-        refresh_institutions(shared, identity, &callers).await?;
+        catch_up_on_institutions(shared, identity, &callers).await?;
     }
     // A node that lags, or is still empty, could otherwise authorize by an outdated rule level.
     let staff_barred_from_level = |transaction: &Transaction| {
-        let needs_desk = !may_give && transaction.call.is_gift();
+        let needs_desk = !may_give && transaction.call.gives_donor_money();
         needs_desk
             .then_some(::ledger::level::STAFF_AID_NEEDS_DESK)
             .or(transaction.call.staff_barred_from_level(&transaction.caller))
@@ -319,8 +320,9 @@ pub(super) async fn authorize_transactions(
     let may_send = |attempt, transaction: &Transaction| {
         let needs_system =
             staff_barred_from_level(transaction).is_some_and(|level| is_level_active(&shared.state, level));
-        let is_allowed = identity
-            .may_send(transaction, needs_system, || registered_area(shared, attempt, &transaction.caller));
+        let is_allowed = identity.may_send(transaction, needs_system, || {
+            read_institution_areas(shared, attempt, &transaction.caller)
+        });
         if !is_allowed && let Some(log) = &shared.audit_log {
             log.record_forbidden(&identity.name_and_serial(), &transaction.call.name().to_snake_case());
         }
@@ -331,7 +333,7 @@ pub(super) async fn authorize_transactions(
 
 /// Refuses the dry run of a transaction that the sender may not send, not even through a desk.
 pub(super) async fn authorize_transaction(
-    shared: &Shared,
+    shared: &NodeContext,
     identity: &Identity,
     transaction: &Transaction,
 ) -> Result<Checked, Status> {
@@ -343,12 +345,13 @@ pub(super) async fn authorize_transaction(
 
 /// Refuses to show a caller's results unless `identity` is authorized to act for that caller.
 pub(super) async fn authorize_results(
-    shared: &Shared,
+    shared: &NodeContext,
     identity: &Identity,
     caller: &Caller,
 ) -> Result<(), Status> {
-    refresh_institutions(shared, identity, &[*caller]).await?;
-    if retry(|attempt| ready(identity.speaks_for(caller, || registered_area(shared, attempt, caller)))).await
+    catch_up_on_institutions(shared, identity, &[*caller]).await?;
+    if retry(|attempt| ready(identity.speaks_for(caller, || read_institution_areas(shared, attempt, caller))))
+        .await
     {
         return Ok(());
     }
@@ -372,51 +375,51 @@ pub(super) fn unauthorized_transaction(identity: &Identity) -> Status {
 }
 
 /// The areas that insure a person and keep the account.
-fn areas_of(state: &State, person: PersonNo) -> [Area; 4] {
+fn person_areas(state: &State, person: PersonNo) -> [Area; 4] {
     let person = state.owner(person);
     let offices = state.offices(person);
     [state.account_area(person), state.home_area(person), offices.account, offices.insurance]
 }
 
 /// A record that queries can return.
-pub(super) trait Visible: Copy {
+pub(super) trait AccessControlled: Copy {
     /// The parties of the record, who may see it. None if everybody may.
     fn parties(self, state: &State) -> Option<Parties>;
 }
 
-impl Visible for RecordNo<InstitutionRecord> {
+impl AccessControlled for RecordNo<InstitutionRecord> {
     fn parties(self, _state: &State) -> Option<Parties> {
         None
     }
 }
 
-impl Visible for PersonNo {
+impl AccessControlled for PersonNo {
     fn parties(self, _state: &State) -> Option<Parties> {
         Some(Parties { persons: vec![self], ..Parties::default() })
     }
 }
 
-impl Visible for RelationNo {
+impl AccessControlled for RelationNo {
     fn parties(self, state: &State) -> Option<Parties> {
         let record = &state.relations[self];
         Some(Parties { persons: vec![record.donor, record.beneficiary], ..Parties::default() })
     }
 }
 
-impl Visible for OfferNo {
+impl AccessControlled for OfferNo {
     fn parties(self, state: &State) -> Option<Parties> {
         state.offers[self].relation.parties(state)
     }
 }
 
-impl Visible for ApplicationNo {
+impl AccessControlled for ApplicationNo {
     /// Only the donor is a party, because the province's decision may reveal the donor's balance.
     fn parties(self, state: &State) -> Option<Parties> {
         state.relations[state.applications[self].relation].donor.parties(state)
     }
 }
 
-impl Visible for PaymentNo {
+impl AccessControlled for PaymentNo {
     fn parties(self, state: &State) -> Option<Parties> {
         let record = &state.payments[self];
         let institutions = match record.payee {
@@ -429,7 +432,7 @@ impl Visible for PaymentNo {
     }
 }
 
-impl Visible for HoldNo {
+impl AccessControlled for HoldNo {
     fn parties(self, state: &State) -> Option<Parties> {
         let record = &state.holds[self];
         let donors = record.legs.iter().map(|leg| state.relations[leg.relation].donor);
@@ -441,13 +444,13 @@ impl Visible for HoldNo {
     }
 }
 
-impl Visible for RefundNo {
+impl AccessControlled for RefundNo {
     fn parties(self, state: &State) -> Option<Parties> {
         state.refunds[self].payment.parties(state)
     }
 }
 
-impl Visible for CaseNo {
+impl AccessControlled for CaseNo {
     fn parties(self, state: &State) -> Option<Parties> {
         let record = &state.cases[self];
         let areas = vec![record.from, record.to];

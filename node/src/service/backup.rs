@@ -5,7 +5,7 @@ use super::subscription::JournalReader;
 use super::{check_free_space, fault_status, task_status};
 use crate::health::last_backup::PersistedTime;
 use crate::listener::{Budget, Origin, Permit};
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use futures::stream::BoxStream;
 use host::clock::Clock;
 use parking_lot::Mutex;
@@ -29,7 +29,7 @@ pub(super) const MAX_CONCURRENT_BACKUPS: usize = 4;
 
 /// Sends the state as a backup file, or its changes since a log index.
 pub(super) fn stream_backup(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     backups: &Budget,
     since: Option<u64>,
     origin: Origin,
@@ -46,7 +46,7 @@ pub(super) fn stream_backup(
 
 /// Writes a backup, and sends it. The next chunk is read when the client has taken the last one.
 async fn send_backup(
-    shared: &Shared,
+    shared: &NodeContext,
     since: Option<u64>,
     cluster: String,
     permit: Permit,
@@ -77,12 +77,12 @@ async fn send_backup(
 }
 
 /// Records the time of a backup or an archive that its client has verified.
-pub(super) fn confirm(shared: &Shared, cluster: &str, last: &PersistedTime) -> Result<(), Status> {
+pub(super) fn confirm(shared: &NodeContext, cluster: &str, last: &PersistedTime) -> Result<(), Status> {
     if cluster != require_cluster(shared)? {
         return Err(status::bad_field("cluster", "is another cluster"));
     }
     let now = shared.consensus.time();
-    last.learn(now, now);
+    last.advance_to(now, now);
     Ok(())
 }
 
@@ -110,7 +110,7 @@ fn write_backup(
 
 /// Sends the log entries from an index on, up to the last one that is applied now.
 pub(super) fn read_log(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     pb::ReadLogRequest { from, last_entry }: pb::ReadLogRequest,
     origin: Origin,
 ) -> Result<BoxStream<'static, Result<pb::ReadLogResponse, Status>>, Status> {
@@ -150,7 +150,7 @@ async fn read_log_page(
     Ok((response, page.next.max(from + 1)))
 }
 
-fn require_cluster(shared: &Shared) -> Result<String, Status> {
+fn require_cluster(shared: &NodeContext) -> Result<String, Status> {
     let cluster = shared.cluster_id_text();
     if cluster.is_empty() {
         return Err(status::status(Reason::NotFormed, ""));

@@ -12,7 +12,7 @@ use super::{Reply, fault_status, node_status};
 use crate::health::process;
 use crate::listener::{Budget, Origin};
 use crate::read::Freshness;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use crate::tasks::survey;
 use crate::trust::identity::{Identity, province_code};
 use futures::StreamExt;
@@ -42,7 +42,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The gRPC service `gongji.v1.Cluster`.
 pub struct ClusterService {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<NodeContext>,
     /// Has one permit, for one audit at a time.
     audit_permits: Arc<Semaphore>,
     /// Limits the concurrent backups.
@@ -50,7 +50,7 @@ pub struct ClusterService {
 }
 
 impl ClusterService {
-    pub(crate) fn new(shared: Arc<Shared>) -> ClusterService {
+    pub(crate) fn new(shared: Arc<NodeContext>) -> ClusterService {
         let backups = Budget::new(super::backup::MAX_CONCURRENT_BACKUPS);
         ClusterService { shared, audit_permits: Arc::new(Semaphore::new(1)), backups }
     }
@@ -124,7 +124,7 @@ impl pb::cluster_server::Cluster for ClusterService {
         };
         // Every node is asked for its id before any of them is bound to the cluster.
         for (node, member) in &mut voters {
-            *member = self.identify(*node, member.clone()).await?;
+            *member = self.identify_member(*node, member.clone()).await?;
         }
         self.shared.set_cluster(cluster)?;
         let joins = voters.iter().map(|(node, member)| self.join_peer(*node, member));
@@ -254,7 +254,7 @@ impl pb::cluster_server::Cluster for ClusterService {
         let last = if is_national { &confirmed.archive } else { &confirmed.provincial_archive };
         super::backup::confirm(&self.shared, &request.get_ref().cluster, last)?;
         if is_national && request.get_ref().is_test_overdue {
-            confirmed.overdue_test.learn(::ledger::Stamp(last.at_ms()), self.shared.clock.now());
+            confirmed.overdue_test.advance_to(::ledger::Stamp(last.at_ms()), self.shared.clock.now());
         }
         Ok(Response::new(pb::ConfirmArchiveResponse {}))
     }
@@ -307,7 +307,7 @@ impl pb::cluster_server::Cluster for ClusterService {
             cluster: self.shared.cluster_id_text(),
             batch_max: crate::propose::BATCH_MAX as u32,
             message_bytes_max: super::MAX_API_MESSAGE_BYTES as u64,
-            instance: self.shared.pool.instance().to_vec().into(),
+            instance: self.shared.pool.data_dir_id().to_vec().into(),
             ledger: self.shared.tasks.surveyor.ledger_id_text().await,
             applied_index: self.shared.state.applied().index(),
             time: Some(wire::stamp_to_proto(self.shared.consensus.time())),

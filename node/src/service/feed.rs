@@ -8,7 +8,7 @@ use super::fault_status;
 use super::redaction::{BillParties, Disclosure, reveals_bill};
 use super::subscription::{self, StreamEncoder, transactions_of};
 use crate::listener::Origin;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use ::ledger::query::feed::{self, EventAudience, EventContext, FeedParty, PartyRole};
 use ::ledger::state::RelationNo;
 use ::ledger::{Answer, Caller, Event, Outcome, Position, Stamp, Transaction};
@@ -30,12 +30,12 @@ const TRANSACTIONS_PER_LOCK: usize = 64;
 
 /// Sends the events from an index on to a client.
 pub(super) fn feed(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     request: &Request<pb::FeedRequest>,
 ) -> Result<BoxStream<'static, Result<pb::FeedResponse, Status>>, Status> {
     let origin = Origin::of(request.extensions());
     let viewer = Viewer::of(request)?;
-    viewer.record_access(shared, "the feed");
+    viewer.write_access_now(shared, "the feed");
     let pb::FeedRequest { from_index, last_entry } = request.get_ref().clone();
     subscription::open(shared, origin, from_index, last_entry, FeedEncoder { viewer })
 }
@@ -162,7 +162,7 @@ impl Decision<'_> {
         let visibility = Visibility { state, viewer, position, at: self.at };
         let shows_cause = caller == Caller::Node
             || viewer.may_watch(state, &caller, position)
-            || audiences.get(feed::main_event(events)).is_some_and(|main| visibility.receives(main));
+            || audiences.get(feed::main_event_index(events)).is_some_and(|main| visibility.receives(main));
 
         let mut visible = Vec::new();
         let mut hides_bill = false;

@@ -3,7 +3,7 @@
 use super::Reply;
 use super::authorization::{Viewer, authorize_results};
 use super::submit::Submitter;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use crate::trust::identity::Identity;
 use futures::StreamExt;
 use futures::stream::BoxStream;
@@ -20,11 +20,11 @@ const MAX_IN_FLIGHT_PER_STREAM: usize = 16;
 
 /// The gRPC service `gongji.v1.Ledger`.
 pub struct LedgerService {
-    shared: Arc<Shared>,
+    shared: Arc<NodeContext>,
 }
 
 impl LedgerService {
-    pub(crate) fn new(shared: Arc<Shared>) -> LedgerService {
+    pub(crate) fn new(shared: Arc<NodeContext>) -> LedgerService {
         LedgerService { shared }
     }
 }
@@ -84,7 +84,7 @@ impl ledger_server::Ledger for LedgerService {
         });
         let (result, header) = read.await?;
         if let Some(pb::Result { index, place, .. }) = &result {
-            viewer.record_access(&self.shared, &format!("decision {index}-{place}"));
+            viewer.write_access_now(&self.shared, &format!("decision {index}-{place}"));
         }
         Ok(Response::new(pb::GetReceiptResponse { result, header }))
     }

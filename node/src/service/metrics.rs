@@ -8,7 +8,7 @@ use crate::health::last_survey::Survey;
 use crate::health::start_progress::{PHASE_NAMES, Phase, StartProgress};
 use crate::raft::consensus::Role;
 use crate::raft::transport::ConnectionPool;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use crate::tasks::survey;
 use crate::trust::identity::province_code;
 use ledger::Refusal;
@@ -28,7 +28,8 @@ use std::time::UNIX_EPOCH;
 const DIGEST_INTERVAL: u64 = 1_000;
 
 /// The format of the metrics.
-pub(crate) const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+pub(crate) const OPEN_METRICS_CONTENT_TYPE: &str =
+    "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 struct Metrics(Registry);
 
@@ -45,7 +46,7 @@ impl Metrics {
         metrics.0.register("build", "The program", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
         metrics.0.register("node", "The node", Info::new(labels));
         let help = "1 while the node can decide transactions and answer every query";
-        metrics.gauge("ready", help, is_ready.into());
+        metrics.add_gauge("ready", help, is_ready.into());
         metrics
     }
 
@@ -55,12 +56,12 @@ impl Metrics {
         text
     }
 
-    fn gauge(&mut self, name: &str, help: &str, value: f64) {
+    fn add_gauge(&mut self, name: &str, help: &str, value: f64) {
         self.0.register(name, help, ConstGauge::new(value));
     }
 
     /// Adds a value for each label.
-    fn gauges(&mut self, name: &str, help: &str, label: &'static str, values: Vec<(String, u64)>) {
+    fn add_gauges(&mut self, name: &str, help: &str, label: &'static str, values: Vec<(String, u64)>) {
         let family = Family::<[(&str, String); 1], Gauge<u64, AtomicU64>>::default();
         for (label_value, value) in values {
             family.get_or_create(&[(label, label_value)]).set(value);
@@ -79,7 +80,7 @@ impl Metrics {
 }
 
 /// All metrics of a node.
-pub(crate) async fn render(shared: &Arc<Shared>) -> String {
+pub(crate) async fn render(shared: &Arc<NodeContext>) -> String {
     let (is_ready, survey) =
         tokio::join!(shared.is_ready(), shared.tasks.surveyor.survey(survey::CLIENT_TIMEOUT));
     let mut metrics = Metrics::of_node(&shared.pool, is_ready);
@@ -107,9 +108,9 @@ pub(crate) fn render_starting(pool: &ConnectionPool, progress: &StartProgress) -
 fn add_startup(metrics: &mut Metrics, phase: Option<Phase>) {
     let current = phase.as_ref().map(Phase::name);
     let phases = PHASE_NAMES.map(|name| (name.to_owned(), (Some(name) == current).into())).to_vec();
-    metrics.gauges("start_phase", "1 while the node's start is in this phase", "phase", phases);
+    metrics.add_gauges("start_phase", "1 while the node's start is in this phase", "phase", phases);
     let ratio = phase.map_or(1.0, |phase| phase.percent() as f64 / 100.0);
-    metrics.gauge("start_progress_ratio", "The finished part of that phase, if it is known", ratio);
+    metrics.add_gauge("start_progress_ratio", "The finished part of that phase, if it is known", ratio);
 }
 
 fn add_fitness(metrics: &mut Metrics, verdict: Fitness) {
@@ -120,20 +121,20 @@ fn add_fitness(metrics: &mut Metrics, verdict: Fitness) {
             (reason.as_str_name().trim_start_matches("FITNESS_").to_lowercase(), (reason == verdict).into())
         });
     let help = "1 while the cluster cannot count on the node for this reason. gongji status describes it";
-    metrics.gauges("unfit", help, "why", reasons.collect());
+    metrics.add_gauges("unfit", help, "why", reasons.collect());
 }
 
-fn add_consensus(metrics: &mut Metrics, shared: &Shared) {
+fn add_consensus(metrics: &mut Metrics, shared: &NodeContext) {
     let status = shared.consensus.status();
     let is_leader = status.role == Role::Leader;
-    metrics.gauge("is_leader", "1 if the node leads", is_leader.into());
-    metrics.gauge("term", "The term, which grows with each election", status.term as f64);
+    metrics.add_gauge("is_leader", "1 if the node leads", is_leader.into());
+    metrics.add_gauge("term", "The term, which grows with each election", status.term as f64);
     let log = [("last", status.last_log), ("applied", status.applied)];
     let log = log.map(|(at, index)| (at.to_owned(), index)).to_vec();
-    metrics.gauges("log_index", "The last entry in the log, and the last applied one", "at", log);
+    metrics.add_gauges("log_index", "The last entry in the log, and the last applied one", "at", log);
     if !status.voters.is_empty() {
         let spare = shared.tasks.health.margin(&status).spare.into();
-        metrics.gauge("quorum_spare", "Voters that may still fail, as this node sees them", spare);
+        metrics.add_gauge("quorum_spare", "Voters that may still fail, as this node sees them", spare);
     }
     if is_leader {
         let lag = |node: &u64| match status.matched.get(node) {
@@ -141,19 +142,24 @@ fn add_consensus(metrics: &mut Metrics, shared: &Shared) {
             matched => status.last_log.saturating_sub(matched.copied().unwrap_or(0)),
         };
         let lags = status.members.keys().map(|node| (node.to_string(), lag(node))).collect();
-        metrics.gauges("peer_lag_entries", "On the leader: entries that a member is missing", "peer", lags);
+        metrics.add_gauges(
+            "peer_lag_entries",
+            "On the leader: entries that a member is missing",
+            "peer",
+            lags,
+        );
     }
     let offset_seconds = shared.consensus.clock_skew_ms() as f64 / 1_000.0;
-    metrics.gauge(
+    metrics.add_gauge(
         "clock_ahead_seconds",
         "The lead of the node's clock over the voters' clocks",
         offset_seconds,
     );
 }
 
-fn add_autopilot(metrics: &mut Metrics, shared: &Shared) {
+fn add_autopilot(metrics: &mut Metrics, shared: &NodeContext) {
     let is_on = AutopilotSettings::of(&shared.consensus.status().members).is_some();
-    metrics.gauge("autopilot_enabled", "1 while the autopilot of the cluster is on", is_on.into());
+    metrics.add_gauge("autopilot_enabled", "1 while the autopilot of the cluster is on", is_on.into());
     let done = shared.tasks.autopilot.status.lock().done;
     let actions =
         [("replace", done.replacements), ("finish", done.finished_changes), ("hand_over", done.hand_overs)];
@@ -166,7 +172,7 @@ fn add_autopilot(metrics: &mut Metrics, shared: &Shared) {
     );
 }
 
-fn add_traffic(metrics: &mut Metrics, shared: &Shared) {
+fn add_traffic(metrics: &mut Metrics, shared: &NodeContext) {
     let times = shared.proposer.commit_times().histogram();
     let help = "The time from proposing an entry until it was committed and applied";
     metrics.0.register("commit_duration_seconds", help, times);
@@ -223,20 +229,24 @@ fn add_traffic(metrics: &mut Metrics, shared: &Shared) {
     metrics.counters("refusals", "Refused transactions by reason", "reason", refused);
 
     let waiting = shared.proposer.waiting_bytes() as f64;
-    metrics.gauge("proposals_waiting_bytes", "Transactions that wait to be proposed or decided", waiting);
-    metrics.gauge("watches", "Open watches", shared.counters.journal_readers.load(Ordering::Relaxed) as f64);
+    metrics.add_gauge("proposals_waiting_bytes", "Transactions that wait to be proposed or decided", waiting);
+    metrics.add_gauge(
+        "watches",
+        "Open watches",
+        shared.counters.journal_readers.load(Ordering::Relaxed) as f64,
+    );
 }
 
-fn add_state(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
+fn add_state(metrics: &mut Metrics, shared: &NodeContext, survey: &Survey) {
     let sizes = survey.sizes;
-    metrics.gauge("checkpoint_index", "The last entry in the checkpoint", sizes.checkpoint_index as f64);
-    metrics.gauge("snapshot_index", "The last entry in the newest snapshot", sizes.snapshot_index as f64);
-    metrics.gauge("state_bytes", "The size of the checkpoints on disk", sizes.store_bytes as f64);
-    metrics.gauge("journal_bytes", "The size of the journal on disk", sizes.journal_bytes as f64);
+    metrics.add_gauge("checkpoint_index", "The last entry in the checkpoint", sizes.checkpoint_index as f64);
+    metrics.add_gauge("snapshot_index", "The last entry in the newest snapshot", sizes.snapshot_index as f64);
+    metrics.add_gauge("state_bytes", "The size of the checkpoints on disk", sizes.store_bytes as f64);
+    metrics.add_gauge("journal_bytes", "The size of the journal on disk", sizes.journal_bytes as f64);
     let help = "Provinces without a prepayment fund, while the policy has a hard stop";
-    metrics.gauge("provinces_without_fund", help, survey.without_fund.len() as f64);
+    metrics.add_gauge("provinces_without_fund", help, survey.without_fund.len() as f64);
     if let Some(free) = survey.disk_free {
-        metrics.gauge("disk_free_ratio", "The free part of the disk with the node's data", free);
+        metrics.add_gauge("disk_free_ratio", "The free part of the disk with the node's data", free);
     }
 
     let index = shared.state.applied().index() / DIGEST_INTERVAL * DIGEST_INTERVAL;
@@ -247,16 +257,16 @@ fn add_state(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
         Some(digest) => (index, prefix(digest)),
         None => (0, 0),
     };
-    metrics.gauge("digest_index", "The log index of gongji_digest_value", index as f64);
-    metrics.gauge("digest_value", "A part of the state's digest, the same on all nodes", digest as f64);
+    metrics.add_gauge("digest_index", "The log index of gongji_digest_value", index as f64);
+    metrics.add_gauge("digest_value", "A part of the state's digest, the same on all nodes", digest as f64);
 }
 
-fn add_scrubbing(metrics: &mut Metrics, shared: &Shared) {
+fn add_scrubbing(metrics: &mut Metrics, shared: &NodeContext) {
     let scrubbing = shared.tasks.scrub.status.lock().clone();
     let help = "The part of the node's files that was checked for damage in this round";
-    metrics.gauge("scrub_progress_ratio", help, f64::from(scrubbing.percent()) / 100.0);
+    metrics.add_gauge("scrub_progress_ratio", help, f64::from(scrubbing.percent()) / 100.0);
     let at = scrubbing.finished.map_or(0, |at| at.0 / 1_000) as f64;
-    metrics.gauge(
+    metrics.add_gauge(
         "scrub_last_timestamp_seconds",
         "The end of the last whole round, or 0 before the first",
         at,
@@ -273,9 +283,9 @@ fn add_scrubbing(metrics: &mut Metrics, shared: &Shared) {
     );
 }
 
-fn add_backfill(metrics: &mut Metrics, shared: &Shared) {
+fn add_backfill(metrics: &mut Metrics, shared: &NodeContext) {
     let gaps = shared.state.journal_gaps_to_backfill().len() as f64;
-    metrics.gauge("journal_gaps", "Ranges of entries that the journal lacks, and is set to keep", gaps);
+    metrics.add_gauge("journal_gaps", "Ranges of entries that the journal lacks, and is set to keep", gaps);
     let bytes = ConstCounter::new(shared.tasks.backfill.received_bytes.load(Ordering::Relaxed));
     metrics.0.register("journal_backfill_bytes", "Bytes that other nodes have sent for these gaps", bytes);
 }
@@ -298,7 +308,7 @@ fn add_exports(metrics: &mut Metrics, survey: &Survey) {
         }
     }
     let help = "The age of the last export of persons that a province or an area has loaded";
-    metrics.gauges("export_age_seconds", help, "office", ages_of_persons);
+    metrics.add_gauges("export_age_seconds", help, "office", ages_of_persons);
     let help =
         "The age of the last export of each daily table that a province or an area has loaded or compared";
     metrics.0.register("export_table_age_seconds", help, ages);
@@ -306,7 +316,7 @@ fn add_exports(metrics: &mut Metrics, survey: &Survey) {
     metrics.0.register("export_table_failed", help, failures);
 }
 
-fn add_maintenance(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
+fn add_maintenance(metrics: &mut Metrics, shared: &NodeContext, survey: &Survey) {
     let common = shared.tasks.warnings.of_cluster();
     let kinds = (1..).map_while(|number| Warning::try_from(number).ok());
     let warnings = kinds.map(|kind| {
@@ -314,25 +324,25 @@ fn add_maintenance(metrics: &mut Metrics, shared: &Shared, survey: &Survey) {
         (about, survey.warnings.iter().chain(&common).any(|warning| warning.kind == kind).into())
     });
     let help = "1 while the node has a problem of this kind. gongji status describes it";
-    metrics.gauges("warning", help, "about", warnings.collect());
+    metrics.add_gauges("warning", help, "about", warnings.collect());
     if let Some(until) = shared.pool.certificate().and_then(|certificate| certificate.expires_at()) {
         let until = until.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as f64;
-        metrics.gauge("certificate_expiry_timestamp_seconds", "The end of the node's certificate", until);
+        metrics.add_gauge("certificate_expiry_timestamp_seconds", "The end of the node's certificate", until);
     }
     if let Some(at) = shared.confirmed.backup.at() {
         let at = (at.0 / 1_000) as f64;
-        metrics.gauge("backup_last_timestamp_seconds", "The time of the ledger's last backup", at);
+        metrics.add_gauge("backup_last_timestamp_seconds", "The time of the ledger's last backup", at);
     }
     let services =
         [("national", &shared.confirmed.archive), ("province", &shared.confirmed.provincial_archive)];
     let runs =
         services.iter().filter_map(|(service, last)| Some((service.to_string(), last.at()?.0 / 1_000)));
     let help = "The time up to which the folder of a backup service restores the ledger";
-    metrics.gauges("archive_last_timestamp_seconds", help, "service", runs.collect());
+    metrics.add_gauges("archive_last_timestamp_seconds", help, "service", runs.collect());
     add_exports(metrics, survey);
     let catching_up = survey.catching_up.iter().map(|province| (province.to_string(), 1));
     let help = "1 for each province that is catching up after a restore";
-    metrics.gauges("catching_up", help, "province", catching_up.collect());
+    metrics.add_gauges("catching_up", help, "province", catching_up.collect());
     let findings = shared.counters.audit_findings.load(Ordering::Relaxed) as f64;
-    metrics.gauge("audit_findings", "Violations that the last audit of this node has found", findings);
+    metrics.add_gauge("audit_findings", "Violations that the last audit of this node has found", findings);
 }

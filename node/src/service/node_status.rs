@@ -3,10 +3,10 @@
 use crate::autopilot::AutopilotSettings;
 use crate::health::fitness;
 use crate::health::last_survey::Survey;
-use crate::peers::{NEWEST_DIGEST, StatusDetail};
+use crate::peers::{NEWEST_DIGEST_INDEX, StatusDetail};
 use crate::raft::clocks::describe_duration;
 use crate::raft::{Member, NodeId};
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use crate::tasks::survey;
 use crate::trust::identity::{Identity, province_code};
 use proto::v1 as pb;
@@ -18,7 +18,7 @@ const NEGLIGIBLE_LAG_ENTRIES: u64 = 20;
 /// A node that is not catching up is reported once it lags by more entries than this.
 const WARNING_LAG_ENTRIES: u64 = 1_000;
 
-pub(super) fn of_node(shared: &Shared, survey: &Survey) -> pb::NodeStatus {
+pub(super) fn of_node(shared: &NodeContext, survey: &Survey) -> pb::NodeStatus {
     let raft_status = shared.consensus.status();
     let Survey { sizes, warnings, .. } = survey;
     let applied = shared.state.applied();
@@ -81,11 +81,15 @@ pub(super) fn of_node(shared: &Shared, survey: &Survey) -> pb::NodeStatus {
     }
 }
 
-/// The status of this node, with its digest at an index (or [`NEWEST_DIGEST`]). The digest is empty
+/// The status of this node, with its digest at an index (or [`NEWEST_DIGEST_INDEX`]). The digest is empty
 /// if the node no longer has it.
-pub(super) fn of_node_with_digest(shared: &Shared, survey: &Survey, digest_index: u64) -> pb::NodeStatus {
+pub(super) fn of_node_with_digest(
+    shared: &NodeContext,
+    survey: &Survey,
+    digest_index: u64,
+) -> pb::NodeStatus {
     let mut status = of_node(shared, survey);
-    if digest_index != NEWEST_DIGEST {
+    if digest_index != NEWEST_DIGEST_INDEX {
         status.digest = shared.state.digest_at(digest_index).map(hex::encode).unwrap_or_default();
         status.digest_index = digest_index;
     }
@@ -93,21 +97,21 @@ pub(super) fn of_node_with_digest(shared: &Shared, survey: &Survey, digest_index
 }
 
 /// The daily exports that a client may see.
-pub(super) fn exports(shared: &Shared, identity: &Identity) -> Vec<pb::ExportStatus> {
+pub(super) fn exports(shared: &NodeContext, identity: &Identity) -> Vec<pb::ExportStatus> {
     let survey = shared.tasks.health.surveys.last.lock().clone();
     let visible = survey.exports.iter().filter(|export| identity.may_see_exports_of(&export.office));
     visible.map(wire::export_status_to_proto).collect()
 }
 
 /// The status of all members, with their digests at one index.
-pub(super) async fn of_cluster(shared: &Shared) -> pb::StatusResponse {
+pub(super) async fn of_cluster(shared: &NodeContext) -> pb::StatusResponse {
     let survey = shared.tasks.surveyor.survey(survey::CLIENT_TIMEOUT).await;
-    let compared_index = common_digest_index(&member_statuses(shared, &survey, NEWEST_DIGEST).await);
+    let compared_index = common_digest_index(&member_statuses(shared, &survey, NEWEST_DIGEST_INDEX).await);
     response(shared, &survey, member_statuses(shared, &survey, compared_index).await, compared_index)
 }
 
-/// The status of every member, with its digest at an index (or [`NEWEST_DIGEST`]).
-async fn member_statuses(shared: &Shared, survey: &Survey, digest_index: u64) -> Vec<pb::NodeStatus> {
+/// The status of every member, with its digest at an index (or [`NEWEST_DIGEST_INDEX`]).
+async fn member_statuses(shared: &NodeContext, survey: &Survey, digest_index: u64) -> Vec<pb::NodeStatus> {
     let calls = shared
         .peers
         .call_all(|node, member| async move { Some(peer_status(shared, node, &member, digest_index).await) });
@@ -117,9 +121,14 @@ async fn member_statuses(shared: &Shared, survey: &Survey, digest_index: u64) ->
     nodes
 }
 
-/// The status of another node, with its digest at an index (or [`NEWEST_DIGEST`]). If the node does
+/// The status of another node, with its digest at an index (or [`NEWEST_DIGEST_INDEX`]). If the node does
 /// not answer, the status says so.
-async fn peer_status(shared: &Shared, node: NodeId, member: &Member, digest_index: u64) -> pb::NodeStatus {
+async fn peer_status(
+    shared: &NodeContext,
+    node: NodeId,
+    member: &Member,
+    digest_index: u64,
+) -> pb::NodeStatus {
     match shared.peers.fetch_status(node, member, digest_index, StatusDetail::Full).await {
         Ok(pb::NodeStatusResponse { status: Some(mut status), digest, digest_index, .. }) => {
             status.digest = hex::encode(digest);
@@ -150,7 +159,7 @@ async fn peer_status(shared: &Shared, node: NodeId, member: &Member, digest_inde
 }
 
 pub(super) fn response(
-    shared: &Shared,
+    shared: &NodeContext,
     survey: &Survey,
     mut nodes: Vec<pb::NodeStatus>,
     compared_index: u64,

@@ -5,7 +5,7 @@
 //! | check | requires | used for |
 //! |---|---|---|
 //! | `check_header` | The header names this cluster, node and data directory. | status, revocation lists, snapshot offsets |
-//! | `check_member` | `check_header`, and the sender is a member. | forwarded transactions, read indexes, stored data |
+//! | `check_sender_is_member` | `check_header`, and the sender is a member. | forwarded transactions, read indexes, stored data |
 //! | `check_consensus_message` | `check_header`, and the members have confirmed this node's promises. | Raft's messages |
 //!
 //! Snapshots are transferred by three modules:
@@ -20,10 +20,10 @@ pub(super) mod serve_snapshot;
 
 use super::activation::check_rule_level;
 use super::{Reply, fault_status, node_status, revocations, task_status};
-use crate::peers::NEWEST_DIGEST;
+use crate::peers::NEWEST_DIGEST_INDEX;
 use crate::propose::ProposeError;
 use crate::raft::{NodeId, VoteKind};
-use crate::service::shared::{Shared, until_stop};
+use crate::service::shared::{NodeContext, until_stop};
 use crate::tasks::{promise_check, survey};
 use crate::trust::identity::Identity;
 use bytes::Bytes;
@@ -50,7 +50,7 @@ const NO_READ_INDEX: u64 = 0;
 
 /// The gRPC service `gongji.v1.Peer`.
 pub struct PeerService {
-    shared: Arc<Shared>,
+    shared: Arc<NodeContext>,
     /// The snapshots that are being received, so that two streams never write the same file.
     receiving: Arc<parking_lot::Mutex<HashSet<String>>>,
 }
@@ -63,7 +63,7 @@ struct Sender {
 }
 
 impl PeerService {
-    pub(crate) fn new(shared: Arc<Shared>) -> PeerService {
+    pub(crate) fn new(shared: Arc<NodeContext>) -> PeerService {
         PeerService { shared, receiving: Arc::default() }
     }
 
@@ -94,7 +94,7 @@ impl PeerService {
         if own_cluster.is_some_and(|own_cluster| own_cluster != cluster) {
             return Err(status::status(Reason::WrongCluster, "this node belongs to another cluster"));
         }
-        if header.instance.as_ref() != shared.pool.instance() {
+        if header.instance.as_ref() != shared.pool.data_dir_id() {
             if own_cluster.is_none() && !header.instance.is_empty() {
                 shared.fatal.report(shared.tasks.promise_check.directory_mismatch_fault());
             }
@@ -125,7 +125,11 @@ impl PeerService {
     }
 
     /// Checks a message that only members may send, such as forwarded transactions or requests for data.
-    fn check_member(&self, identity: &Identity, header: Option<&pb::PeerHeader>) -> Result<Sender, Status> {
+    fn check_sender_is_member(
+        &self,
+        identity: &Identity,
+        header: Option<&pb::PeerHeader>,
+    ) -> Result<Sender, Status> {
         let sender = self.check_header(identity, header)?;
         if self.shared.pool.member(sender.node).is_none() {
             return Err(status::status(
@@ -147,7 +151,7 @@ impl PeerService {
         if self.shared.was_removed(node) || self.is_confirmed_non_member(node).await {
             return Err(status::status(Reason::NodeRemoved, ""));
         }
-        self.check_member(identity, header)
+        self.check_sender_is_member(identity, header)
     }
 
     /// Checks a request for this node's log. A voter with an empty log knows no members and has no data to
@@ -303,14 +307,14 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn list_parts(&self, request: Request<pb::ListPartsRequest>) -> Reply<pb::ListPartsResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let sender = self.check_sender_is_member(&identity, request.header.as_ref())?;
         let parts = serve_snapshot::list_parts(&self.shared, sender.node, request).await?;
         Ok(Response::new(pb::ListPartsResponse { header: Some(sender.reply_header), parts }))
     }
 
     async fn get_parts(&self, request: Request<pb::GetPartsRequest>) -> Reply<pb::GetPartsResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let sender = self.check_sender_is_member(&identity, request.header.as_ref())?;
         let parts = serve_snapshot::serve_parts(&self.shared, sender.node, &request).await?;
         let stored_bytes = self.shared.state.parts_bytes();
         Ok(Response::new(pb::GetPartsResponse { header: Some(sender.reply_header), parts, stored_bytes }))
@@ -335,7 +339,7 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn get_records(&self, request: Request<pb::GetRecordsRequest>) -> Reply<pb::GetRecordsResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let sender = self.check_sender_is_member(&identity, request.header.as_ref())?;
         let state = self.shared.state.clone();
         let max_bytes = request.most_bytes.min(MAX_RESPONSE_BYTES) as usize;
         let records = host::blocking(move || state.journal_bytes_for_peer(request.from, max_bytes))
@@ -375,14 +379,14 @@ impl pb::peer_server::Peer for PeerService {
         request: Request<pb::ReportOverruledRequest>,
     ) -> Reply<pb::ReportOverruledResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_member(&identity, request.header.as_ref())?;
-        self.shared.tasks.warnings.note_overruled(sender.node, request.index);
+        let sender = self.check_sender_is_member(&identity, request.header.as_ref())?;
+        self.shared.tasks.warnings.note_overruled_peer(sender.node, request.index);
         Ok(Response::new(pb::ReportOverruledResponse { header: Some(sender.reply_header) }))
     }
 
     async fn propose(&self, request: Request<pb::ProposeRequest>) -> Reply<pb::ProposeResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let sender = self.check_sender_is_member(&identity, request.header.as_ref())?;
         let undecodable = |error: codec::DecodeError| Status::invalid_argument(error.to_string());
         let mut content: SignedTransactions = codec::decode(&request.transactions).map_err(undecodable)?;
         if !request.senders.is_empty() {
@@ -390,7 +394,7 @@ impl pb::peer_server::Peer for PeerService {
             let senders: Senders = codec::decode(&request.senders).map_err(undecodable)?;
             content.senders = senders.slice(0, content.transactions.len());
         }
-        if let Some(seals) = self.shared.required_signature_check() {
+        if let Some(seals) = self.shared.verifier_if_required() {
             // A compromised node must not get forged transactions into the log.
             let checked = seals.check_forwarded(self.shared.clock.now(), &content);
             checked.map_err(|error| status::status(Reason::SealMissing, &error))?;
@@ -414,7 +418,7 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn read_index(&self, request: Request<pb::ReadIndexRequest>) -> Reply<pb::ReadIndexResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let sender = self.check_sender_is_member(&identity, request.header.as_ref())?;
         let mut reply = pb::ReadIndexResponse {
             header: Some(sender.reply_header),
             index: NO_READ_INDEX,
@@ -434,14 +438,14 @@ impl pb::peer_server::Peer for PeerService {
         let status = if request.digest_only {
             None
         } else {
-            let survey = self.shared.tasks.surveyor.survey(survey::SHORT_TIMEOUT).await;
+            let survey = self.shared.tasks.surveyor.survey(survey::PEER_OR_UNFIT_TIMEOUT).await;
             Some(node_status::of_node(&self.shared, &survey))
         };
 
-        let led_ago = status.as_ref().and_then(|_| self.shared.tasks.autopilot.led_ago());
+        let led_ago = status.as_ref().and_then(|_| self.shared.tasks.autopilot.track_time_since_leading());
         let unreachable = self.shared.peers.verdicts.unreachable();
 
-        let wants_newest = request.digest_index == NEWEST_DIGEST;
+        let wants_newest = request.digest_index == NEWEST_DIGEST_INDEX;
         let digest_index =
             if wants_newest { self.shared.state.applied().index() } else { request.digest_index };
         let digest = self.shared.state.digest_at(digest_index);
@@ -490,14 +494,14 @@ impl pb::peer_server::Peer for PeerService {
 
     async fn sign_head(&self, request: Request<pb::SignHeadRequest>) -> Reply<pb::SignHeadResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let sender = self.check_sender_is_member(&identity, request.header.as_ref())?;
         let signed = super::prove::sign_own_head(&self.shared, request.size).await?;
         Ok(Response::new(pb::SignHeadResponse { header: Some(sender.reply_header), ..signed }))
     }
 
     async fn get_tree(&self, request: Request<pb::GetTreeRequest>) -> Reply<pb::GetTreeResponse> {
         let (identity, request) = authenticate(request)?;
-        let sender = self.check_member(&identity, request.header.as_ref())?;
+        let sender = self.check_sender_is_member(&identity, request.header.as_ref())?;
         let ends = super::prove::tree_frontier(&self.shared, request.size, request.signed).await?;
         Ok(Response::new(pb::GetTreeResponse { header: Some(sender.reply_header), ..ends }))
     }

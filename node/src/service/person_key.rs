@@ -4,7 +4,7 @@
 //! With a wrong key, every patient would appear to be unknown and without donors. So a client sends the
 //! fingerprint of its key in the metadata [`proto::KEY_FINGERPRINT`].
 
-use super::shared::Shared;
+use super::shared::NodeContext;
 use crate::trust::identity::Identity;
 use futures::future::BoxFuture;
 use ledger::id::KeyFingerprint;
@@ -29,7 +29,7 @@ const BILLING_METHODS: [&str; 4] = [
 
 /// Wraps a service, and refuses calls with a wrong key fingerprint.
 #[derive(Clone)]
-pub(super) struct WithKeyCheck<S>(pub S, pub Arc<Shared>);
+pub(super) struct WithKeyCheck<S>(pub S, pub Arc<NodeContext>);
 
 impl<S: NamedService> NamedService for WithKeyCheck<S> {
     const NAME: &'static str = S::NAME;
@@ -63,7 +63,7 @@ where
                 let problem = "must be the 8 hex digits of the fingerprint of a pseudonymisation key";
                 let stated = stated.map_err(|_| status::bad_field(proto::KEY_FINGERPRINT, problem))?;
                 let sender = sender?;
-                check(&shared, stated, &sender).await?;
+                check_key_fingerprint(&shared, stated, &sender).await?;
                 if is_of_bill { check_ledger_has_persons(&shared, &sender).await } else { Ok(()) }
             };
             match checked.await {
@@ -76,7 +76,11 @@ where
 
 /// Accepts a key that the ledger has, or any key while it has none. A stale state proves only the first case,
 /// so the node catches up before it decides the others.
-async fn check(shared: &Shared, stated: KeyFingerprint, sender: &Identity) -> Result<(), Status> {
+async fn check_key_fingerprint(
+    shared: &NodeContext,
+    stated: KeyFingerprint,
+    sender: &Identity,
+) -> Result<(), Status> {
     let is_recorded = || shared.read(|state| state.person_keys.get(()).map(|keys| keys.contains(&stated)));
     if is_recorded().await? == Some(true) {
         return Ok(());
@@ -93,7 +97,7 @@ async fn check(shared: &Shared, stated: KeyFingerprint, sender: &Identity) -> Re
 /// Fails if the ledger has no persons, as after `cluster init` in place of `add-learner`, so that the client
 /// tries its other nodes. Once a key is recorded, clients may enrol persons, but those that settle bills are
 /// still refused.
-async fn check_ledger_has_persons(shared: &Shared, sender: &Identity) -> Result<(), Status> {
+async fn check_ledger_has_persons(shared: &NodeContext, sender: &Identity) -> Result<(), Status> {
     let settles = sender.is_institution() || sender.gateway_provinces().next().is_some();
     if shared
         .read(|state| state.persons.is_empty() && (settles || state.person_keys.get(()).is_none()))
@@ -105,7 +109,12 @@ async fn check_ledger_has_persons(shared: &Shared, sender: &Identity) -> Result<
 }
 
 /// Counts and logs the refusal of a key.
-pub(super) fn refusal(shared: &Shared, stated: KeyFingerprint, sender: &Identity, message: &str) -> Status {
+pub(super) fn refusal(
+    shared: &NodeContext,
+    stated: KeyFingerprint,
+    sender: &Identity,
+    message: &str,
+) -> Status {
     shared.counters.wrong_person_keys.fetch_add(1, Ordering::Relaxed);
     let (sender, fingerprint) = (sender.name_and_serial(), wire::format_fingerprint(stated));
     tracing::error!(sender, fingerprint, "a client has another pseudonymisation key than the ledger");

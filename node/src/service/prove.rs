@@ -5,7 +5,7 @@ use super::authorization::Viewer;
 use super::fault_status;
 use super::redaction::{BillParties, Disclosure};
 use crate::notary::{DecidedEntry, DecidedTransaction, Inclusion};
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use ::ledger::{Position, State};
 use bytes::Bytes;
 use client::proof::tree::TreeHash;
@@ -17,7 +17,7 @@ use tonic::Status;
 
 /// Makes the proof of a decision. Collects signatures first if there are none for it yet.
 pub(super) async fn prove(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     viewer: &Viewer,
     request: &pb::ProveRequest,
 ) -> Result<pb::ProveResponse, Status> {
@@ -47,7 +47,7 @@ pub(super) async fn prove(
             "a receipt shows the whole bill, and this certificate may see only a donor's part of it";
         return Err(status::status(Reason::CallerNotYours, message));
     }
-    viewer.record_access(shared, &format!("decision {index}-{place}"));
+    viewer.write_access_now(shared, &format!("decision {index}-{place}"));
 
     if shared.notary.precedes_tree(index) {
         let message = "this decision is older than the ledger's restore, so it has no receipt";
@@ -62,13 +62,13 @@ pub(super) async fn prove(
         Inclusion::InHole => return Err(missing_hashes_error()),
     };
     let decision = (position, entry.decisions[position].message.clone());
-    let proof = Proof::new(&entry.leaf(), &entry.hashes(), decision, path, signed);
+    let proof = Proof::new(&entry.leaf(), &entry.decision_hashes(), decision, path, signed);
     Ok(pb::ProveResponse { proof: proof.to_string() })
 }
 
 /// Returns the newest signed tree head, and a consistency proof from the head with `since` log entries.
 pub(super) async fn get_head(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     request: &pb::GetHeadRequest,
 ) -> Result<pb::GetHeadResponse, Status> {
     let not_proved_yet = || status::status(Reason::NotProvedYet, "");
@@ -90,7 +90,7 @@ fn missing_hashes_error() -> Status {
 
 /// Signs the tree head over `size` log entries, and returns it with this node's key. Both are empty if this
 /// node lacks the entries, and the peer then retries.
-pub(super) async fn sign_own_head(shared: &Shared, size: u64) -> Result<pb::SignHeadResponse, Status> {
+pub(super) async fn sign_own_head(shared: &NodeContext, size: u64) -> Result<pb::SignHeadResponse, Status> {
     shared.notary.wait_for_size(size).await;
     let Some(ours) = shared.notary.sign(size).await.map_err(fault_status)? else {
         return Ok(pb::SignHeadResponse::default());
@@ -100,7 +100,7 @@ pub(super) async fn sign_own_head(shared: &Shared, size: u64) -> Result<pb::Sign
 
 /// Returns the hashes that a peer needs to extend the Merkle tree, if this node has them.
 pub(super) async fn tree_frontier(
-    shared: &Shared,
+    shared: &NodeContext,
     size: u64,
     signed: u64,
 ) -> Result<pb::GetTreeResponse, Status> {

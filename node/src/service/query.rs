@@ -27,9 +27,9 @@ mod relations;
 mod risks;
 mod spendable;
 
-use super::authorization::{Checked, Viewer, Visible};
+use super::authorization::{AccessControlled, Checked, Viewer};
 use crate::health::audit_log::AccessKind;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use ::ledger::State;
 use ::ledger::state::PersonNo;
 use proto::status;
@@ -43,23 +43,23 @@ use tonic::{Request, Response, Status};
 
 /// The gRPC service `gongji.v1.Query`.
 pub struct QueryService {
-    shared: Arc<Shared>,
+    shared: Arc<NodeContext>,
 }
 
 impl QueryService {
-    pub(crate) fn new(shared: Arc<Shared>) -> QueryService {
+    pub(crate) fn new(shared: Arc<NodeContext>) -> QueryService {
         QueryService { shared }
     }
 }
 
 /// The text for a person who is missing or hidden.
-const NO_SUCH_PERSON: &str = "there is no such person, or this certificate may not see the person";
+const NO_SUCH_PERSON_MESSAGE: &str = "there is no such person, or this certificate may not see the person";
 
 type Answered<T> = Result<T, Status>;
 
 /// A query that is being answered: the node that answers it, and the client who asks.
 struct OpenQuery<'a> {
-    shared: &'a Arc<Shared>,
+    shared: &'a Arc<NodeContext>,
     viewer: Viewer,
     /// True once the state is as fresh as the client wants. A further attempt need not ask the leader again.
     is_fresh: AtomicBool,
@@ -67,14 +67,14 @@ struct OpenQuery<'a> {
 
 /// One attempt to answer a query.
 struct QueryCall<'a> {
-    shared: &'a Arc<Shared>,
+    shared: &'a Arc<NodeContext>,
     viewer: &'a Viewer,
     is_fresh: &'a AtomicBool,
     attempt: Attempt,
 }
 
 impl<'a> OpenQuery<'a> {
-    fn new(shared: &'a Arc<Shared>, viewer: Viewer) -> OpenQuery<'a> {
+    fn new(shared: &'a Arc<NodeContext>, viewer: Viewer) -> OpenQuery<'a> {
         OpenQuery { shared, viewer, is_fresh: AtomicBool::new(false) }
     }
 
@@ -130,7 +130,7 @@ records! {
     get_application(GetApplicationRequest) -> GetApplicationResponse { application }:
         applications, application_from_proto, application_to_proto, "there is no such application, or this certificate may not see it";
     get_case(GetCaseRequest) -> GetCaseResponse { case }:
-        cases, case_from_proto, case_to_proto, "there is no such case, or this certificate may not see it";
+        cases, case_from_proto, transfer_case_to_proto, "there is no such case, or this certificate may not see it";
 }
 
 impl QueryCall<'_> {
@@ -160,21 +160,21 @@ impl QueryCall<'_> {
     }
 
     /// Returns a record if the viewer may see it, and notes the access to its persons for the audit log.
-    fn authorize_read<R: Visible>(&self, state: &State, record: R) -> Option<Checked<R>> {
+    fn authorize_read<R: AccessControlled>(&self, state: &State, record: R) -> Option<Checked<R>> {
         let checked = self.viewer.check(state, record)?;
         for person in record.parties(state).unwrap_or_default().persons() {
-            self.note_access_to(state, person);
+            self.buffer_person_access(state, person);
         }
         Some(checked)
     }
 
-    fn note_access_to(&self, state: &State, person: PersonNo) {
+    fn buffer_person_access(&self, state: &State, person: PersonNo) {
         let subject = format!("person {}", wire::format_person(state.current_id(person)));
         self.viewer.buffer_audit_entry(self.shared, AccessKind::Person, &subject);
     }
 
     /// Buffers one audit log entry for the persons of a payment or a dry run.
-    fn note_access_to_persons(&self, kind: AccessKind, ids: impl Iterator<Item = String>, occasion: &str) {
+    fn buffer_access_to_persons(&self, kind: AccessKind, ids: impl Iterator<Item = String>, occasion: &str) {
         let mut known = BTreeSet::new();
         let persons: Vec<String> =
             ids.filter(|id| known.insert(id.clone())).map(|id| format!("person {id}")).collect();

@@ -16,7 +16,7 @@ use ::ledger::{Area, Event, Fen, Institution, RelationId, State};
 use proto::v1::{self as pb, PaymentState, event::Kind};
 
 /// The value of redacted amounts.
-const ZERO: &str = "0.00";
+const REDACTED_AMOUNT: &str = "0.00";
 
 /// The parties of a payment or a hold.
 #[derive(Clone)]
@@ -25,12 +25,12 @@ pub(super) struct BillParties {
     institution: Option<Institution>,
     /// The areas of the payee and of the patient.
     areas: Vec<Area>,
-    sources: Vec<Source>,
+    sources: Vec<PaymentSource>,
 }
 
 /// A relation that has paid, or was skipped.
 #[derive(Clone, Copy)]
-struct Source {
+struct PaymentSource {
     relation: RelationNo,
     /// The area that owes this relation's share. None for a hold, and for a skipped relation.
     payer: Option<Area>,
@@ -57,7 +57,8 @@ impl BillParties {
             Payee::Institution(institution, _) => Some(institution),
             Payee::Premium(..) => None,
         };
-        let legs = record.legs.iter().map(|leg| Source { relation: leg.relation, payer: Some(leg.area) });
+        let legs =
+            record.legs.iter().map(|leg| PaymentSource { relation: leg.relation, payer: Some(leg.area) });
         BillParties {
             beneficiary: record.beneficiary,
             institution,
@@ -68,7 +69,7 @@ impl BillParties {
 
     pub(super) fn of_hold(state: &State, hold: HoldNo) -> BillParties {
         let record = &state.holds[hold];
-        let legs = record.legs.iter().map(|leg| Source { relation: leg.relation, payer: None });
+        let legs = record.legs.iter().map(|leg| PaymentSource { relation: leg.relation, payer: None });
         BillParties {
             beneficiary: record.beneficiary,
             institution: Some(record.institution),
@@ -119,7 +120,7 @@ impl BillParties {
         if self.areas.iter().copied().any(&reads_area) {
             return Disclosure::Whole;
         }
-        let owes = |source: &Source| source.payer.is_some_and(&reads_area);
+        let owes = |source: &PaymentSource| source.payer.is_some_and(&reads_area);
         let own = self.sources.iter().filter(|source| owes(source) || reads_donor(source.relation));
         Disclosure::Parts(VisibleShares {
             relations: own.map(|source| state.relations.key(source.relation)).collect(),
@@ -145,9 +146,9 @@ pub(super) fn reveals_bill(event: &Event) -> bool {
 fn skipped_sources<'a>(
     state: &'a State,
     skipped: Option<&'a [Skipped]>,
-) -> impl Iterator<Item = Source> + 'a {
+) -> impl Iterator<Item = PaymentSource> + 'a {
     let relations = skipped.into_iter().flatten().filter_map(|entry| state.relations.find(entry.relation));
-    relations.map(|relation| Source { relation, payer: None })
+    relations.map(|relation| PaymentSource { relation, payer: None })
 }
 
 fn sum(amounts: impl Iterator<Item = Fen>) -> i128 {
@@ -160,18 +161,18 @@ impl VisibleShares {
     }
 
     /// The same as `has`, for the id in a message.
-    fn has_id(&self, relation: &str) -> bool {
+    fn includes_relation_id(&self, relation: &str) -> bool {
         wire::relation_from_proto("relation", relation).is_ok_and(|id| self.relations.contains(&id))
     }
 
     /// Keeps only the items whose relation the viewer may see.
-    fn own<T>(&self, mut items: Vec<T>, relation: impl Fn(&T) -> &String) -> Vec<T> {
-        items.retain(|item| self.has_id(relation(item)));
+    fn retain_visible<T>(&self, mut items: Vec<T>, relation: impl Fn(&T) -> &String) -> Vec<T> {
+        items.retain(|item| self.includes_relation_id(relation(item)));
         items
     }
 
     /// True if the viewer may know the payment's reference and the number of its bill.
-    pub(super) fn has_invoice(&self) -> bool {
+    pub(super) fn may_see_bill_number(&self) -> bool {
         self.has_invoice
     }
 
@@ -201,14 +202,18 @@ impl VisibleShares {
             amount: wire::format_signed_yuan(amount),
             aid: wire::format_signed_yuan(amount),
             refunded: wire::format_signed_yuan(refunded),
-            legs: self.own(whole.legs, |leg| &leg.relation),
-            own: Some(pb::OwnPart { area: String::new(), amount: ZERO.into(), refunded: ZERO.into() }),
-            cash: ZERO.into(),
-            cash_refunded: ZERO.into(),
+            legs: self.retain_visible(whole.legs, |leg| &leg.relation),
+            own: Some(pb::OwnPart {
+                area: String::new(),
+                amount: REDACTED_AMOUNT.into(),
+                refunded: REDACTED_AMOUNT.into(),
+            }),
+            cash: REDACTED_AMOUNT.into(),
+            cash_refunded: REDACTED_AMOUNT.into(),
             reversed: whole.reversed,
             state: payment_state.into(),
-            skipped: self.own(whole.skipped, |entry| &entry.relation),
-            obstacles: self.own(whole.obstacles, |obstacle| &obstacle.relation),
+            skipped: self.retain_visible(whole.skipped, |entry| &entry.relation),
+            obstacles: self.retain_visible(whole.obstacles, |obstacle| &obstacle.relation),
             ..Default::default()
         };
         if !self.has_invoice {
@@ -250,10 +255,10 @@ impl VisibleShares {
             amount: wire::format_yuan(aid),
             aid: wire::format_yuan(aid),
             recovered: wire::format_yuan(recovered),
-            own: ZERO.into(),
-            debt: ZERO.into(),
+            own: REDACTED_AMOUNT.into(),
+            debt: REDACTED_AMOUNT.into(),
             state: wire::bill_state(aid, recovered).into(),
-            obstacles: self.own(whole.obstacles, |obstacle| &obstacle.relation),
+            obstacles: self.retain_visible(whole.obstacles, |obstacle| &obstacle.relation),
             payers: wire::payers_to_proto(state, &parts),
             ..Default::default()
         }
@@ -273,12 +278,12 @@ impl VisibleShares {
             at: whole.at,
             expires_at: whole.expires_at,
             amount: wire::format_signed_yuan(sum(legs.map(|leg| leg.amount))),
-            legs: self.own(whole.legs, |leg| &leg.relation),
-            own: ZERO.into(),
-            cash: ZERO.into(),
+            legs: self.retain_visible(whole.legs, |leg| &leg.relation),
+            own: REDACTED_AMOUNT.into(),
+            cash: REDACTED_AMOUNT.into(),
             state: whole.state,
             payment: whole.payment,
-            skipped: self.own(whole.skipped, |entry| &entry.relation),
+            skipped: self.retain_visible(whole.skipped, |entry| &entry.relation),
             ..Default::default()
         }
     }
@@ -303,7 +308,7 @@ impl VisibleShares {
             payment: whole.payment,
             at: whole.at,
             amount: wire::format_signed_yuan(sum(amounts.into_iter())),
-            cash: ZERO.into(),
+            cash: REDACTED_AMOUNT.into(),
             legs,
             undoes: whole.undoes,
             undone: whole.undone,
@@ -324,32 +329,34 @@ impl VisibleShares {
         let returned = returned.iter().filter(|leg| self.relations.contains(&leg.relation));
         let returned = sum(returned.map(|leg| leg.amount));
 
-        message.parties.retain(|party| party.relation.is_empty() || self.has_id(&party.relation));
+        message
+            .parties
+            .retain(|party| party.relation.is_empty() || self.includes_relation_id(&party.relation));
         let kind = message.event.as_mut()?.kind.as_mut()?;
         if let Kind::Settled(pb::Settled { own, cash, .. })
         | Kind::SpendAuthorised(pb::SpendAuthorised { own, cash, .. })
         | Kind::Refunded(pb::Refunded { own, cash, .. })
         | Kind::RefundUndone(pb::RefundUndone { own, cash, .. }) = kind
         {
-            *own = ZERO.into();
-            *cash = ZERO.into();
+            *own = REDACTED_AMOUNT.into();
+            *cash = REDACTED_AMOUNT.into();
         }
         match kind {
             Kind::Settled(pb::Settled { legs, skipped, own_skipped, .. })
             | Kind::SpendAuthorised(pb::SpendAuthorised { legs, skipped, own_skipped, .. }) => {
-                legs.retain(|leg| self.has_id(&leg.relation));
-                skipped.retain(|entry| self.has_id(&entry.relation));
+                legs.retain(|leg| self.includes_relation_id(&leg.relation));
+                skipped.retain(|entry| self.includes_relation_id(&entry.relation));
                 *own_skipped = None;
             }
             Kind::HoldReleased(pb::HoldReleased { amount, own, legs, .. })
             | Kind::Refunded(pb::Refunded { amount, own, legs, .. })
             | Kind::RefundUndone(pb::RefundUndone { amount, own, legs, .. }) => {
-                legs.retain(|leg| self.has_id(&leg.relation));
+                legs.retain(|leg| self.includes_relation_id(&leg.relation));
                 if legs.is_empty() {
                     return None;
                 }
                 *amount = wire::format_signed_yuan(returned);
-                *own = ZERO.into();
+                *own = REDACTED_AMOUNT.into();
             }
             Kind::Recovered(recovered) if !self.has_invoice => recovered.file.clear(),
             // The debt is between the payee and its area.

@@ -48,15 +48,15 @@ use uuid::Uuid;
 use wire::json::{self, JsonCodec, Malformed};
 
 /// The header that may carry the request id, in place of the body.
-const IDEMPOTENCY_KEY: &str = "idempotency-key";
+const IDEMPOTENCY_KEY_HEADER: &str = "idempotency-key";
 /// The header with which a client resumes server-sent events.
-const LAST_EVENT_ID: &str = "last-event-id";
+const LAST_EVENT_ID_HEADER: &str = "last-event-id";
 /// The path that makes request ids.
 const REQUEST_ID_PATH: &str = "/v1/request-id";
 /// The path of the paginated feed, for clients that cannot read a streaming response.
 const FEED_PAGE_PATH: &str = "/v1/events";
 /// The text for a transaction without a request id.
-const MISSING_REQUEST_ID: &str = "is missing: GET /v1/request-id makes one. Store it before you send the transaction, and send the \
+const MISSING_REQUEST_ID_MESSAGE: &str = "is missing: GET /v1/request-id makes one. Store it before you send the transaction, and send the \
                      same one whenever you try again. Then nothing is paid twice";
 
 /// The suffixes of removed gRPC and HTTP paths, each with a message that names the replacement.
@@ -66,15 +66,16 @@ const REMOVED_PATHS: [(&str, &str); 2] = [
 ];
 
 /// The description of all routes.
-const OPENAPI: &str = include_str!("../../../docs/openapi.json");
+const OPENAPI_DOCUMENT: &str = include_str!("../../../docs/openapi.json");
 
 /// Creates the routes for reading. Their requests must come through a port, which authenticates the client.
 pub(crate) fn routes(services: &LimitedRoutes) -> Router {
     let unknown = async |uri: http::Uri| {
-        let detail = removal(&uri).unwrap_or("there is nothing at this path: /openapi.json has all of them");
+        let detail = removed_path_advice(&uri)
+            .unwrap_or("there is nothing at this path: /openapi.json has all of them");
         response::error_response(&Status::not_found(detail))
     };
-    let description = async || ([("content-type", "application/json")], OPENAPI);
+    let description = async || ([("content-type", "application/json")], OPENAPI_DOCUMENT);
     let new_id = async || {
         let id = json!({"request_id": Uuid::now_v7().to_string()});
         response::json_response(StatusCode::OK, &id)
@@ -85,26 +86,26 @@ pub(crate) fn routes(services: &LimitedRoutes) -> Router {
         page.unwrap_or_else(|status| response::error_response(&status))
     };
     let router = Router::new().route("/openapi.json", get(description));
-    let router = with_route(router, "/v1/{*path}", get(unknown));
-    let router = with_route(router, REQUEST_ID_PATH, get(new_id));
-    let router = with_route(router, FEED_PAGE_PATH, get(feed_page));
+    let router = with_versioned_route(router, "/v1/{*path}", get(unknown));
+    let router = with_versioned_route(router, REQUEST_ID_PATH, get(new_id));
+    let router = with_versioned_route(router, FEED_PAGE_PATH, get(feed_page));
     paths("get").into_iter().fold(router, |router, (path, method)| {
         let services = services.clone();
         let handler = async move |parameters: RawPathParams, request: Request| {
             let response = handle_get(services, &method, &parameters, request).await;
             response.unwrap_or_else(|status| response::error_response(&status))
         };
-        with_route(router, &path, get(handler))
+        with_versioned_route(router, &path, get(handler))
     })
 }
 
 /// The advice for a removed path.
-fn removal(uri: &http::Uri) -> Option<&'static str> {
+fn removed_path_advice(uri: &http::Uri) -> Option<&'static str> {
     REMOVED_PATHS.iter().find(|(end, _)| uri.path().ends_with(end)).map(|(_, step)| *step)
 }
 
 /// Adds a route below each version's prefix.
-fn with_route(router: Router, path: &str, handler: MethodRouter) -> Router {
+fn with_versioned_route(router: Router, path: &str, handler: MethodRouter) -> Router {
     router.route(path, handler.clone()).route(&to_v2_path(path), handler)
 }
 
@@ -128,7 +129,7 @@ impl ClientRoutes {
                 let response = handle_post(services, &method, request).await;
                 response.unwrap_or_else(|status| response::error_response(&status))
             };
-            with_route(router, &path, post(handler))
+            with_versioned_route(router, &path, post(handler))
         });
         let json = json.fallback(unknown_path).method_not_allowed_fallback(unknown_method);
         ClientRoutes { grpc: services, json }
@@ -161,7 +162,7 @@ impl Service<http::Request<Body>> for ClientRoutes {
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
         let content_type = request.headers().get("content-type");
         if content_type.is_some_and(|content_type| content_type.as_bytes().starts_with(b"application/grpc")) {
-            return match removal(request.uri()) {
+            return match removed_path_advice(request.uri()) {
                 Some(step) => Box::pin(std::future::ready(Ok(Status::unimplemented(step).into_http()))),
                 None => self.grpc.call(request),
             };
@@ -227,11 +228,11 @@ async fn handle_get(
     for (name, detail) in parameters {
         set_field(&mut message, name, detail)?;
     }
-    read_query(&mut message, request.uri())?;
+    set_fields_from_query(&mut message, request.uri())?;
 
     let is_subscription = matches!(method.name(), "Watch" | "Feed");
-    let last = request.headers().get(LAST_EVENT_ID).filter(|_| is_subscription);
-    let last = last.map(|last| stream::LastEvent::parse(last, method.name() == "Feed")).transpose()?;
+    let last = request.headers().get(LAST_EVENT_ID_HEADER).filter(|_| is_subscription);
+    let last = last.map(|last| stream::ResumePosition::parse(last, method.name() == "Feed")).transpose()?;
     if let Some(last) = last {
         message.set_field_by_name("from_index", Value::U64(last.from_index));
     }
@@ -246,7 +247,7 @@ async fn handle_get(
             }
             Ok(response::respond(&response))
         };
-        return messages.single(respond).await?;
+        return messages.convert_only_message(respond).await?;
     }
     match method.name() {
         "Watch" => stream::watch(messages).await,
@@ -265,7 +266,7 @@ fn feed_method() -> MethodDescriptor {
 async fn handle_feed_page(services: LimitedRoutes, request: Request) -> Result<Response, Status> {
     let method = feed_method();
     let mut message = DynamicMessage::new(method.input());
-    read_query(&mut message, request.uri())?;
+    set_fields_from_query(&mut message, request.uri())?;
     let messages = call::call(services, &method, &message, request.into_parts().0).await?;
     feed_page::read(messages).await
 }
@@ -277,7 +278,7 @@ async fn handle_post(
     request: Request,
 ) -> Result<Response, Status> {
     let mut message = DynamicMessage::new(method.input());
-    read_query(&mut message, request.uri())?;
+    set_fields_from_query(&mut message, request.uri())?;
     let (head, body) = request.into_parts();
     let body = axum::body::to_bytes(body, usize::MAX).await;
     let body = body.map_err(|error| Status::internal(error.to_string()))?;
@@ -286,7 +287,7 @@ async fn handle_post(
 
     let key = head
         .headers
-        .get(IDEMPOTENCY_KEY)
+        .get(IDEMPOTENCY_KEY_HEADER)
         .map(|key| key.to_str().unwrap_or_default().trim_matches('"').to_owned());
     match method.input().get_field_by_name("transaction") {
         Some(field) => {
@@ -306,7 +307,7 @@ async fn handle_post(
     let response = async {
         call::call(services, method, &message, head)
             .await?
-            .single(move |message| response::respond(&message))
+            .convert_only_message(move |message| response::respond(&message))
             .await
     };
     response.await.map_err(|status| match status::field_of(&status) {
@@ -341,14 +342,16 @@ fn set_request_id(
         Some(key) if key != id => {
             return Err(status::bad_field("Idempotency-Key", "differs from the request_id in the body"));
         }
-        None if id.is_empty() && required => return Err(status::bad_field("request_id", MISSING_REQUEST_ID)),
+        None if id.is_empty() && required => {
+            return Err(status::bad_field("request_id", MISSING_REQUEST_ID_MESSAGE));
+        }
         _ => {}
     }
     Ok(())
 }
 
 /// Sets the fields of a request from the query string of a URI.
-fn read_query(message: &mut DynamicMessage, uri: &http::Uri) -> Result<(), Status> {
+fn set_fields_from_query(message: &mut DynamicMessage, uri: &http::Uri) -> Result<(), Status> {
     for pair in uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
         let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
         let text = text.replace('+', " ");

@@ -8,7 +8,7 @@ use tonic::Status;
 use tonic::metadata::MetadataMap;
 
 /// Longer names and serial numbers are truncated to this length.
-const MAX_RECORDED_BYTES: usize = 64;
+const MAX_RECORDED_NAME_BYTES: usize = 64;
 
 /// The sender of a call: the holder of the certificate, and the members of staff that the metadata name.
 pub(super) fn sender_of(identity: &Identity, metadata: &MetadataMap) -> Result<Sender, Status> {
@@ -18,8 +18,8 @@ pub(super) fn sender_of(identity: &Identity, metadata: &MetadataMap) -> Result<S
     };
     let name = name.as_deref().and_then(shortened);
     let name = name.ok_or_else(|| Status::unauthenticated("the certificate has no name"))?;
-    let staff = staff_in(identity, metadata, proto::STAFF)?;
-    let approver = staff_in(identity, metadata, proto::APPROVER)?;
+    let staff = staff_from_metadata(identity, metadata, proto::STAFF)?;
+    let approver = staff_from_metadata(identity, metadata, proto::APPROVER)?;
     if approver.is_some_and(|approver| Some(approver) == staff || identity.is_staff_member(approver.as_str()))
     {
         return Err(status::bad_field(proto::APPROVER, "must be somebody else than the sender"));
@@ -56,10 +56,14 @@ pub(super) fn sender_runs(senders: &Senders, decisions: &[pb::Decision]) -> Vec<
 }
 
 fn shortened(text: &str) -> Option<Reference> {
-    Reference::new(text.get(..MAX_RECORDED_BYTES).unwrap_or(text))
+    Reference::new(text.get(..MAX_RECORDED_NAME_BYTES).unwrap_or(text))
 }
 
-fn staff_in(identity: &Identity, metadata: &MetadataMap, key: &str) -> Result<Option<Reference>, Status> {
+fn staff_from_metadata(
+    identity: &Identity,
+    metadata: &MetadataMap,
+    key: &str,
+) -> Result<Option<Reference>, Status> {
     let Some(value) = metadata.get(key) else { return Ok(None) };
     let is_allowed =
         if key == proto::APPROVER { identity.may_name_approver() } else { identity.may_name_staff() };

@@ -5,7 +5,7 @@ use super::{MAX_API_MESSAGE_BYTES, cluster::ClusterService, deadline::WithDeadli
 use super::{ledger::LedgerService, peer::PeerService, query::QueryService, rest::ClientRoutes};
 use crate::listener::{self, Connection, LimitedRoutes};
 use crate::raft::transport::MAX_PEER_MESSAGE_BYTES;
-use crate::service::shared::{Shared, until_stop};
+use crate::service::shared::{NodeContext, until_stop};
 use futures::Stream;
 use proto::encoded::ledger_server::LedgerServer;
 use proto::v1::peer_server::PeerServer;
@@ -25,14 +25,14 @@ const HEALTH_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) const MAX_BUFFERED_BYTES: usize = 256 << 20;
 
 /// The service for other nodes.
-pub(crate) fn peer_server(shared: Arc<Shared>) -> PeerServer<PeerService> {
+pub(crate) fn peer_server(shared: Arc<NodeContext>) -> PeerServer<PeerService> {
     PeerServer::new(PeerService::new(shared))
         .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES)
         .max_encoding_message_size(MAX_PEER_MESSAGE_BYTES)
 }
 
 /// Serves other nodes until the node stops.
-pub(crate) async fn serve_peers(shared: Arc<Shared>, connections: impl Stream<Item = Connection>) {
+pub(crate) async fn serve_peers(shared: Arc<NodeContext>, connections: impl Stream<Item = Connection>) {
     let stop = until_stop(shared.stopping.clone());
     let times = shared.counters.call_times.clone();
     let routes = LimitedRoutes::new(
@@ -45,7 +45,7 @@ pub(crate) async fn serve_peers(shared: Arc<Shared>, connections: impl Stream<It
 }
 
 /// The services for clients and operators.
-pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
+pub(crate) fn client_services(shared: Arc<NodeContext>) -> LimitedRoutes {
     let (health, health_service) = tonic_health::server::health_reporter();
     shared.fatal.spawn_critical("the health reports", report_health(shared.clone(), health));
     let reflection = || {
@@ -77,7 +77,7 @@ pub(crate) fn client_services(shared: Arc<Shared>) -> LimitedRoutes {
 }
 
 /// Publishes the node's readiness to gRPC health checks, until the node stops.
-async fn report_health(shared: Arc<Shared>, health: HealthReporter) {
+async fn report_health(shared: Arc<NodeContext>, health: HealthReporter) {
     loop {
         let ready = tokio::select! {
             biased;
@@ -99,7 +99,7 @@ async fn report_health(shared: Arc<Shared>, health: HealthReporter) {
 
 /// Serves clients and operators until the node stops.
 pub(crate) async fn serve_clients(
-    shared: Arc<Shared>,
+    shared: Arc<NodeContext>,
     services: LimitedRoutes,
     connections: impl Stream<Item = Connection>,
 ) {

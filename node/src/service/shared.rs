@@ -39,7 +39,7 @@ const SIGNATURE_LEAD_ENTRIES: u64 = 10_000;
 const READY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A running node, as its services see it.
-pub(crate) struct Shared {
+pub(crate) struct NodeContext {
     pub consensus: Consensus,
     pub state: State,
     pub proposer: Proposer,
@@ -97,7 +97,7 @@ pub(crate) struct Counters {
     pub audit_findings: AtomicU64,
 }
 
-impl Shared {
+impl NodeContext {
     /// The ledger as this node has applied it.
     pub fn reader(&self, attempt: Attempt) -> Result<Reader<'_>, Status> {
         self.state.reader(attempt).map_err(fault_status)
@@ -143,12 +143,12 @@ impl Shared {
 
     /// Returns the verifier of sender signatures if messages must be signed now. The genesis entry needs no
     /// signature.
-    pub fn required_signature_check(&self) -> Option<&SignatureVerifier> {
+    pub fn verifier_if_required(&self) -> Option<&SignatureVerifier> {
         let expected_index = *self.applied.borrow() + SIGNATURE_LEAD_ENTRIES;
         let seals = self
             .seals
             .as_deref()
-            .filter(|seals| seals.enforced_from().is_some_and(|from| expected_index >= from))?;
+            .filter(|seals| seals.enforced_from_index().is_some_and(|from| expected_index >= from))?;
         self.has_genesis().then_some(seals)
     }
 
@@ -262,7 +262,7 @@ pub(crate) struct Addresses {
 }
 
 /// Returns when the node stops, or learns that it was removed from the cluster.
-pub(crate) async fn until_stop_or_removal(shared: Arc<Shared>) {
+pub(crate) async fn until_stop_or_removal(shared: Arc<NodeContext>) {
     let mut removed = shared.consensus.removed.subscribe();
     tokio::select! {
         () = until_stop(shared.stopping.clone()) => {}

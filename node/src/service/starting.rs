@@ -93,7 +93,7 @@ impl StartingNode {
 
     /// The routes of the port for clients.
     pub fn client_routes(self: &Arc<Self>, audit_log: Arc<AuditLog>) -> ClientRoutes {
-        let status = self.method(tonic_prost::ProstCodec::default, StartingNode::cluster_status);
+        let status = self.unary_method(tonic_prost::ProstCodec::default, StartingNode::cluster_status);
         let routes = with_starting_fallback(Router::new().route("/gongji.v1.Cluster/Status", status));
         let (_, is_removed) = watch::channel(false);
         let limited =
@@ -109,7 +109,7 @@ impl StartingNode {
         let for_others = self.clone();
         let metrics = async move || {
             let text = metrics::render_starting(&for_metrics.pool, &for_metrics.progress);
-            ([("content-type", metrics::OPEN_METRICS)], text)
+            ([("content-type", metrics::OPEN_METRICS_CONTENT_TYPE)], text)
         };
         Router::new().route("/livez", get(async || "ok\n")).route("/metrics", get(metrics)).fallback(
             async move || (StatusCode::SERVICE_UNAVAILABLE, format!("{}\n", for_others.status().trouble)),
@@ -122,11 +122,11 @@ impl StartingNode {
         A: prost::Message + 'static,
         F: Future<Output = Result<A, Status>> + Send + 'static,
     {
-        self.method(proto::checked::Checked::<A, Q>::default, handler)
+        self.unary_method(proto::checked::Checked::<A, Q>::default, handler)
     }
 
     /// Makes a unary gRPC method of a handler.
-    fn method<C, F>(
+    fn unary_method<C, F>(
         self: &Arc<Self>,
         codec: fn() -> C,
         handler: fn(Arc<Self>, Request<C::Decode>) -> F,
@@ -137,18 +137,18 @@ impl StartingNode {
     {
         let node = self.clone();
         post(move |request: axum::extract::Request| async move {
-            Grpc::new(codec()).unary(Method { node, handler }, request).await
+            Grpc::new(codec()).unary(UnaryHandler { node, handler }, request).await
         })
     }
 }
 
 /// A handler with the node that it is called for.
-struct Method<Q, F> {
+struct UnaryHandler<Q, F> {
     node: Arc<StartingNode>,
     handler: fn(Arc<StartingNode>, Request<Q>) -> F,
 }
 
-impl<Q, A, F: Future<Output = Result<A, Status>>> UnaryService<Q> for Method<Q, F> {
+impl<Q, A, F: Future<Output = Result<A, Status>>> UnaryService<Q> for UnaryHandler<Q, F> {
     type Response = A;
     type Future = futures::future::MapOk<F, fn(A) -> Response<A>>;
 

@@ -10,8 +10,8 @@ use super::parse_client_transaction;
 use super::sender::sender_of;
 use crate::listener::{Origin, Permit};
 use crate::propose::screening::WOULD_PANIC_MESSAGE;
-use crate::propose::{Admission, RETRY_AFTER};
-use crate::service::shared::Shared;
+use crate::propose::{AdmissionPermit, RETRY_AFTER};
+use crate::service::shared::NodeContext;
 use crate::trust::identity::Identity;
 use crate::trust::sender_signature::{MessageSignature, check_canonical_form};
 use ::ledger::{Answer, Call, Caller, Province, RequestId, Sender, Transaction};
@@ -27,14 +27,14 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use tonic::{Request, Status};
 
 /// The approximate size of an encoded result, for sizing buffers.
-const RESULT_BYTES: usize = 128;
+const ESTIMATED_RESULT_BYTES: usize = 128;
 /// A long message yields to other tasks after this many transactions.
 const TRANSACTIONS_PER_YIELD: usize = 256;
 
 /// A client that sends transactions.
 #[derive(Clone)]
 pub(super) struct Submitter {
-    shared: Arc<Shared>,
+    shared: Arc<NodeContext>,
     origin: Origin,
     identity: Identity,
     sender: Sender,
@@ -70,7 +70,7 @@ impl SubmitError {
             }
             SubmitError::Undecided(request, reason) => pb::Result {
                 retry_after_ms: retry_after_ms(reason),
-                ..wire::unknown_to_proto(request, reason)
+                ..wire::unknown_outcome_to_proto(request, reason)
             },
             SubmitError::Refused(request, answer) => wire::answer_to_proto(request, &answer),
         }
@@ -114,7 +114,7 @@ fn shed_overload(messages: Vec<Bytes>) -> Result<Vec<Bytes>, Status> {
         ..Default::default()
     };
     let suffix = suffix.encode_to_vec();
-    let mut buffer = BytesMut::with_capacity(messages.len() * RESULT_BYTES / 2);
+    let mut buffer = BytesMut::with_capacity(messages.len() * ESTIMATED_RESULT_BYTES / 2);
     let encode_result = |message: Bytes| {
         // A result has its request id under the same tag as a transaction, so the id is encoded as it is.
         let mut id = RequestIdOnly::decode(message).map_err(|error| Status::internal(error.to_string()))?;
@@ -219,7 +219,7 @@ impl Outcomes {
 }
 
 impl Submitter {
-    pub(super) fn of<T>(shared: &Arc<Shared>, request: &Request<T>) -> Result<Submitter, Status> {
+    pub(super) fn of<T>(shared: &Arc<NodeContext>, request: &Request<T>) -> Result<Submitter, Status> {
         let origin = Origin::of(request.extensions());
         let identity = Identity::of(request.extensions())?.narrowed_to_message(request.metadata());
         let sender = sender_of(&identity, request.metadata())?;
@@ -236,7 +236,7 @@ impl Submitter {
         let mut submission = Submission::new(1, seal);
         submission.add(message);
         let mut outcomes = self.check_and_propose(submission, None).await;
-        let mut result = Vec::with_capacity(RESULT_BYTES);
+        let mut result = Vec::with_capacity(ESTIMATED_RESULT_BYTES);
         match outcomes.drain().next().expect("the submission has exactly one transaction") {
             Ok((request, answer)) => wire::append_result(request, answer, &mut result),
             Err(error) => {
@@ -267,7 +267,7 @@ impl Submitter {
         let mut outcomes = self.check_and_propose(submission, admission).await;
 
         // All results share one allocation.
-        let mut buffer = Vec::with_capacity(messages.len() * RESULT_BYTES);
+        let mut buffer = Vec::with_capacity(messages.len() * ESTIMATED_RESULT_BYTES);
         let mut lengths = Vec::with_capacity(messages.len());
         for (outcome, message) in outcomes.drain().zip(&messages) {
             yield_periodically(lengths.len()).await;
@@ -286,7 +286,11 @@ impl Submitter {
     }
 
     /// Proposes the transactions that pass admission, and waits for their answers.
-    async fn check_and_propose(&self, mut submission: Submission, admission: Option<Admission>) -> Outcomes {
+    async fn check_and_propose(
+        &self,
+        mut submission: Submission,
+        admission: Option<AdmissionPermit>,
+    ) -> Outcomes {
         let checked = self.admit(&mut submission).await;
         let Submission { requests, transactions, .. } = submission;
         let answers = match checked {
@@ -345,7 +349,7 @@ impl Submitter {
         let mut authorized = authorized.into_iter();
         submission.retain(|transaction, signed| {
             if authorized.next() != Some(true) {
-                if identity.is_staff() && !self.is_at_desk && transaction.call.is_gift() {
+                if identity.is_staff() && !self.is_at_desk && transaction.call.gives_donor_money() {
                     let problem = "is a member of staff, who sends a gift through the desk, where a large one gets an approver";
                     return Err(wire::BadField::new("caller", problem).into());
                 }
@@ -360,7 +364,7 @@ impl Submitter {
             }
             Ok(())
         });
-        if submission.sealed.is_none() && shared.required_signature_check().is_some() {
+        if submission.sealed.is_none() && shared.verifier_if_required().is_some() {
             return Err(Reason::SealMissing);
         }
 
@@ -445,7 +449,7 @@ impl Submitter {
 /// Prepares the transactions of an unsigned message for the log. Their `signature` field is cleared, because
 /// nobody checks it and the log would keep it for ever. The field stays in a repeated request whose original
 /// was recorded with it.
-async fn strip_signatures(shared: &Shared, mut transactions: Vec<Transaction>) -> SignedTransactions {
+async fn strip_signatures(shared: &NodeContext, mut transactions: Vec<Transaction>) -> SignedTransactions {
     if transactions.iter().any(|transaction| !transaction.signature.is_empty())
         && is_level_active(&shared.state, ::ledger::level::IGNORED_SIGNATURES)
     {

@@ -8,7 +8,7 @@ use super::long_answer::{self, Kind, ResponseSender};
 use crate::health::fitness::CUT_OFF_ELECTION_TIMEOUTS;
 use crate::listener::Origin;
 use crate::offline::backup::Restore;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use futures::stream::BoxStream;
 use proto::status;
 use proto::v1::Reason;
@@ -43,12 +43,12 @@ pub(super) trait StreamEncoder: Send + Sync + 'static {
 
 /// A client that reads the journal. The metrics count it until it is dropped.
 pub(super) struct JournalReader {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<NodeContext>,
     origin: Origin,
 }
 
 impl JournalReader {
-    pub(super) fn new(shared: &Arc<Shared>, origin: Origin) -> JournalReader {
+    pub(super) fn new(shared: &Arc<NodeContext>, origin: Origin) -> JournalReader {
         shared.counters.journal_readers.fetch_add(1, Ordering::Relaxed);
         JournalReader { shared: shared.clone(), origin }
     }
@@ -106,7 +106,7 @@ impl Drop for JournalReader {
 /// Opens a stream from an index on, or from the next entry. A partitioned node refuses it unless it has
 /// entries to send, so that an export can still save what the node has.
 pub(super) fn open<T: StreamEncoder>(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     origin: Origin,
     from: Option<u64>,
     last_entry: String,
@@ -133,13 +133,13 @@ pub(super) fn open<T: StreamEncoder>(
 }
 
 /// Refuses a client that has already seen entries which a restore has rolled back.
-fn check_not_rolled_back(shared: &Shared, from: u64) -> Result<(), Status> {
+fn check_not_rolled_back(shared: &NodeContext, from: u64) -> Result<(), Status> {
     let Some(latest) = Restore::of(&shared.cluster_id_text()) else { return Ok(()) };
     if from >= latest.begins {
         return Ok(());
     }
     let earlier = shared.data_dir.with(|data_dir| {
-        if from <= latest.to { Restore::read_earlier(&data_dir.path) } else { Ok(Vec::new()) }
+        if from <= latest.to { Restore::read_earlier_restores(&data_dir.path) } else { Ok(Vec::new()) }
     });
     let earlier = earlier.transpose().map_err(fault_status)?.unwrap_or_default();
     let rollback = earlier.into_iter().chain([latest]).find(|restore| restore.has_rolled_back(from));
@@ -162,7 +162,7 @@ pub(super) fn transactions_of(record: &JournalRecord) -> Result<&SignedTransacti
 }
 
 /// Returns an error if the cluster has not reached an index yet. Never returns if this node merely lags.
-async fn fail_if_in_future(shared: &Shared, from: u64) -> Status {
+async fn fail_if_in_future(shared: &NodeContext, from: u64) -> Status {
     while *shared.applied.borrow() + 1 < from {
         // Without a leader, nobody knows the newest index. Each attempt takes seconds then.
         let Ok(newest) = shared.reads.read_index().await else { continue };
@@ -177,7 +177,7 @@ async fn fail_if_in_future(shared: &Shared, from: u64) -> Status {
 
 /// Returns an error once this node has been partitioned from the leader for several election timeouts.
 /// Otherwise, the client would mistake the silence for an idle ledger.
-async fn fail_when_partitioned(shared: &Shared) -> Status {
+async fn fail_when_partitioned(shared: &NodeContext) -> Status {
     let mut applied = shared.applied.clone();
     let election_timeout = shared.consensus.election_timeout();
     let mut last_contact = Instant::now();

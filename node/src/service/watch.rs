@@ -6,7 +6,7 @@ use super::sender::sender_runs;
 use super::subscription::{self, StreamEncoder, transactions_of};
 use super::{Reply, fault_status};
 use crate::listener::Origin;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use crate::trust::sender_signature::signature_to_proto;
 use ::ledger::{Caller, Position, Stamp};
 use futures::stream::BoxStream;
@@ -29,7 +29,7 @@ const FIELD_OVERHEAD_BYTES: usize = 6;
 
 /// Sends the decisions from an index on to a client.
 pub(super) fn watch(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     request: &Request<pb::WatchRequest>,
 ) -> Reply<BoxStream<'static, Result<pb::WatchResponse, Status>>> {
     let by_party = match request.metadata().get(proto::FILTER) {
@@ -45,7 +45,7 @@ pub(super) fn watch(
         by_party,
         max_message_bytes: max_message_bytes(request),
     };
-    watch.viewer.record_access(shared, "the journal");
+    watch.viewer.write_access_now(shared, "the journal");
     let mut response =
         Response::new(subscription::open(shared, origin, options.from_index, String::new(), watch)?);
     if by_party {
@@ -72,7 +72,7 @@ impl StreamEncoder for WatchEncoder {
     }
 
     fn encode_page(&self, state: &State, page: &JournalPage) -> Result<Vec<pb::WatchResponse>, Status> {
-        let entries = page.entries.iter().map(|record| self.entry(state, record));
+        let entries = page.entries.iter().map(|record| self.encode_entry(state, record));
         let entries = entries.collect::<Result<Vec<_>, _>>()?;
         let entries = entries.into_iter().filter(|entry| !entry.decisions.is_empty());
         let parts = entries.flat_map(|entry| split_entry(entry, self.max_message_bytes));
@@ -81,7 +81,7 @@ impl StreamEncoder for WatchEncoder {
 }
 
 impl WatchEncoder {
-    fn entry(&self, state: &State, record: &JournalRecord) -> Result<pb::Entry, Status> {
+    fn encode_entry(&self, state: &State, record: &JournalRecord) -> Result<pb::Entry, Status> {
         let decisions = map_decisions(state, record, |ledger, decision| self.decision(ledger, decision))?;
         let decisions: Vec<_> = decisions.into_iter().flatten().collect();
         let senders = if self.request.with_transactions && self.viewer.identity().may_see_senders() {

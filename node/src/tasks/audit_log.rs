@@ -11,7 +11,7 @@ use tokio::time::sleep;
 /// The interval between signatures. Lines written since the last signature could be removed undetected.
 const SIGN_INTERVAL: Duration = Duration::from_secs(60);
 /// The interval at which a node looks for its key, which it gets with its first log entry.
-const KEY_INTERVAL: Duration = Duration::from_secs(1);
+const KEY_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Signs new lines for ever.
 pub(crate) async fn run(log: Arc<AuditLog>, pool: Arc<ConnectionPool>) {
@@ -23,12 +23,12 @@ pub(crate) async fn run(log: Arc<AuditLog>, pool: Arc<ConnectionPool>) {
 
 /// Signs the last line, and returns the time until the next attempt. A failure does not stop the node.
 pub(crate) async fn sign(log: Arc<AuditLog>, pool: &ConnectionPool) -> Duration {
-    let Some(cluster) = pool.cluster() else { return KEY_INTERVAL };
+    let Some(cluster) = pool.cluster() else { return KEY_POLL_INTERVAL };
     let node = pool.node();
     let signed = host::blocking(move || log.sign_end(&origin(&wire::cluster_to_proto(cluster)), node));
     match signed.await.unwrap_or_else(|error| Err(Fault::from(error))) {
         Ok(true) => SIGN_INTERVAL,
-        Ok(false) => KEY_INTERVAL,
+        Ok(false) => KEY_POLL_INTERVAL,
         Err(fault) => {
             tracing::error!(%fault, "the admin log cannot be signed");
             SIGN_INTERVAL

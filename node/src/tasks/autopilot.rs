@@ -2,7 +2,7 @@
 //! decision.
 
 use super::progress::Health;
-use crate::autopilot::{Action, AutopilotSettings, AutopilotStatus, History, Reports, decide};
+use crate::autopilot::{Action, AutopilotSettings, AutopilotStatus, History, MemberStatuses, decide};
 use crate::health::audit_log::AuditLog;
 use crate::peers::{Peers, StatusDetail};
 use crate::raft::{Consensus, NodeId, RaftStatus};
@@ -23,7 +23,7 @@ const ACTION_TIMEOUT: Duration = Duration::from_secs(30);
 /// must go on sampling.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The name of the autopilot in the audit log.
-const AUDIT_LOG_NAME: &str = "autopilot";
+const AUDIT_LOG_ACTOR: &str = "autopilot";
 
 /// The task that runs the autopilot.
 pub(crate) struct Autopilot {
@@ -41,7 +41,7 @@ impl Autopilot {
         loop {
             sleep(sample_interval(&self.consensus.status())).await;
             history = self.sample(history).await;
-            self.act(history.as_ref()).await;
+            self.decide_and_execute(history.as_ref()).await;
         }
     }
 
@@ -50,17 +50,19 @@ impl Autopilot {
     async fn sample(&self, history: Option<History>) -> Option<History> {
         let is_fit_leader = || self.consensus.leads() && self.health.fitness() == Fitness::Fit;
         // Every node records whether it leads, because the next leader asks for that.
-        self.led_ago();
+        self.track_time_since_leading();
         if !is_fit_leader() {
             return None;
         }
         let reports = self.fetch_reports().await?;
         let status = self.consensus.status();
-        is_fit_leader().then(|| History::after(history, Instant::now(), status, &reports, self.led_ago()))
+        is_fit_leader().then(|| {
+            History::after(history, Instant::now(), status, &reports, self.track_time_since_leading())
+        })
     }
 
     /// Asks the voters, and the learners that may vote, for their status. None if the autopilot is off.
-    async fn fetch_reports(&self) -> Option<Reports> {
+    async fn fetch_reports(&self) -> Option<MemberStatuses> {
         let status = &self.consensus.status();
         AutopilotSettings::of(&status.members)?;
         let reports = self.peers.call_all(|node, member| async move {
@@ -70,14 +72,14 @@ impl Autopilot {
             if !is_relevant || !status.responsive.contains(&node) {
                 return None;
             }
-            // Names an index, because the response to `NEWEST_DIGEST` would carry the whole membership.
+            // Names an index, because the response to `NEWEST_DIGEST_INDEX` would carry the whole membership.
             self.peers.fetch_status(node, &member, status.applied, StatusDetail::Full).await.ok()
         });
         Some(reports.await)
     }
 
     /// Decides by the history, and carries the decision out.
-    async fn act(&self, history: Option<&History>) {
+    async fn decide_and_execute(&self, history: Option<&History>) {
         let decision = history
             .and_then(|history| Some(decide(&AutopilotSettings::of(&history.status().members)?, history)));
         let decision = decision.unwrap_or_default();
@@ -131,12 +133,12 @@ impl Autopilot {
         let action = action.to_string();
         tracing::warn!(action, outcome, "the autopilot steps in");
         if let Some(audit_log) = &self.audit_log {
-            audit_log.record(AUDIT_LOG_NAME, &action, outcome);
+            audit_log.record(AUDIT_LOG_ACTOR, &action, outcome);
         }
     }
 
     /// Records whether this node leads, and returns the time since it last lost or gave up the leadership.
-    pub fn led_ago(&self) -> Option<Duration> {
+    pub fn track_time_since_leading(&self) -> Option<Duration> {
         // The status is read under the lock, so that an older one never follows a newer one.
         let mut autopilot = self.status.lock();
         autopilot.observe_lead(Instant::now(), &self.consensus.status())

@@ -5,7 +5,7 @@
 
 mod sources;
 
-use super::heads::Heads;
+use super::heads::TreeHeadTask;
 use crate::notary::Notary;
 use crate::peers::Peers;
 use crate::raft::Consensus;
@@ -24,12 +24,12 @@ const MAX_BACKOFF: Duration = Duration::from_secs(300);
 /// The stored bytes that are asked for at once.
 const PAGE_BYTES: u64 = 256 << 10;
 /// The highest rate, in bytes a second. It leaves most of a link between provinces to the log.
-const MAX_RATE: f64 = 4e6;
+const MAX_BYTES_PER_SECOND: f64 = 4e6;
 /// After a page, the task rests this many times as long as the page took. So it yields to a busy disk, link
 /// or processor.
 const REST_FACTOR: u32 = 2;
 /// Backfill leaves this much of the disk free, or a tenth of a smaller disk.
-const RESERVED_BYTES: u64 = 16 << 30;
+const MIN_FREE_DISK_BYTES: u64 = 16 << 30;
 /// The number of entries in the first window, if the journal has a size limit.
 const FIRST_WINDOW_ENTRIES: u64 = 16;
 /// The maximum factor by which a window's number of entries grows.
@@ -42,7 +42,7 @@ pub(crate) struct Backfill {
     pub pool: Arc<ConnectionPool>,
     pub peers: Arc<Peers>,
     pub notary: Arc<Notary>,
-    pub heads: Arc<Heads>,
+    pub heads: Arc<TreeHeadTask>,
     /// The bytes that other nodes have sent since the start.
     pub received_bytes: AtomicU64,
 }
@@ -123,8 +123,8 @@ impl GapFiller<'_> {
             let gaps = self.task.state.journal_gaps_to_backfill();
             let Some(wanted) = gaps.into_iter().find(|wanted| wanted.gap.last < before) else { break };
             let range = self.window.next(wanted);
-            match sources.first_available(range).await? {
-                Some(first) if self.fill_file(&mut sources, Gap { first, ..range }).await? => {}
+            match sources.first_available_index(range).await? {
+                Some(first) if self.write_gap_file(&mut sources, Gap { first, ..range }).await? => {}
                 _ => before = wanted.gap.first,
             }
         }
@@ -132,7 +132,7 @@ impl GapFiller<'_> {
     }
 
     /// Writes one file with the first entries of a range. Returns false if no node has sent any.
-    async fn fill_file(&mut self, sources: &mut Sources<'_>, range: Gap) -> Result<bool, Fault> {
+    async fn write_gap_file(&mut self, sources: &mut Sources<'_>, range: Gap) -> Result<bool, Fault> {
         let state = self.task.state.clone();
         let mut writer = host::blocking(move || state.begin_backfill(range.first)).await??;
         let mut bytes = 0;
@@ -163,13 +163,13 @@ impl GapFiller<'_> {
 
 /// The pause after a page of this size that took this long.
 fn rest_after(bytes: u64, took: Duration) -> Duration {
-    Duration::from_secs_f64(bytes as f64 / MAX_RATE).max(took * REST_FACTOR)
+    Duration::from_secs_f64(bytes as f64 / MAX_BYTES_PER_SECOND).max(took * REST_FACTOR)
 }
 
 /// False if more history would endanger the node, which stops when its disk is full.
 fn has_free_space(state: &State) -> bool {
     let is_short = |disk: rustix::fs::StatVfs| {
-        disk.f_bavail < (RESERVED_BYTES / disk.f_frsize.max(1)).min(disk.f_blocks / 10)
+        disk.f_bavail < (MIN_FREE_DISK_BYTES / disk.f_frsize.max(1)).min(disk.f_blocks / 10)
     };
     host::is_simulated() || !rustix::fs::statvfs(state.dir()).is_ok_and(is_short)
 }

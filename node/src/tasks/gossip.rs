@@ -26,7 +26,7 @@ use tokio::sync::watch;
 const ROUND_INTERVAL: Duration = Duration::from_secs(2);
 /// The distance of the compared entry from the last applied one, under load. The other nodes have probably
 /// applied it.
-const INDEX_LAG: u64 = 64;
+const COMPARISON_LAG_ENTRIES: u64 = 64;
 
 /// The task that gossips.
 pub(crate) struct Gossip {
@@ -49,36 +49,36 @@ impl Gossip {
             let index = comparison_index(applied, previous);
             previous = applied;
             if index > 0
-                && let Some(fault) = self.round(index).await
+                && let Some(fault) = self.run_round(index).await
             {
                 return fault;
             }
         }
     }
 
-    async fn round(self: &Arc<Self>, index: u64) -> Option<Fault> {
+    async fn run_round(self: &Arc<Self>, index: u64) -> Option<Fault> {
         let ours = self.state.digest_at(index)?;
         let replies = self.peers.call_all(|node, member| async move {
             let reply = self.peers.fetch_status(node, &member, index, StatusDetail::Short).await.ok()?;
-            self.learn_revocations(node, &member, &reply.revocations);
-            self.learn_backups(node, &reply);
+            self.spawn_revocation_fetch(node, &member, &reply.revocations);
+            self.adopt_backup_times(node, &reply);
             Some(reply)
         });
         compare_digests(index, ours, &replies.await)
     }
 
-    fn learn_backups(&self, node: NodeId, reply: &NodeStatusResponse) {
+    fn adopt_backup_times(&self, node: NodeId, reply: &NodeStatusResponse) {
         let now = self.consensus.time();
-        self.confirmed.backup.learn(Stamp(reply.last_backup_ms), now);
-        self.confirmed.overdue_test.learn(Stamp(reply.last_overdue_test_ms), now);
-        self.confirmed.archive.learn(Stamp(reply.last_archive_ms), now);
+        self.confirmed.backup.advance_to(Stamp(reply.last_backup_ms), now);
+        self.confirmed.overdue_test.advance_to(Stamp(reply.last_overdue_test_ms), now);
+        self.confirmed.archive.advance_to(Stamp(reply.last_archive_ms), now);
         if province_code(node) == province_code(self.pool.node()) {
-            self.confirmed.provincial_archive.learn(Stamp(reply.last_provincial_archive_ms), now);
+            self.confirmed.provincial_archive.advance_to(Stamp(reply.last_provincial_archive_ms), now);
         }
     }
 
     /// Fetches the revocation lists of another node in the background, if their hash is new.
-    fn learn_revocations(self: &Arc<Self>, node: NodeId, member: &Member, hash: &Bytes) {
+    fn spawn_revocation_fetch(self: &Arc<Self>, node: NodeId, member: &Member, hash: &Bytes) {
         let Some(certificate) = self.pool.certificate().cloned() else { return };
         if !certificate.revocations.should_fetch(node, hash) {
             return;
@@ -123,7 +123,7 @@ impl Gossip {
 /// one.
 fn comparison_index(applied: u64, previous: u64) -> u64 {
     // If there are few new entries, the others have had enough time to apply the last one.
-    applied.saturating_sub(INDEX_LAG).max(previous)
+    applied.saturating_sub(COMPARISON_LAG_ENTRIES).max(previous)
 }
 
 /// Returns a fault if most nodes that know their digest at an index agree on another one than ours.

@@ -8,7 +8,9 @@
 //! If another node has signed another root for the same size, both heads are evidence. The first entry that
 //! differs is then found by comparing the roots of smaller trees.
 
-use crate::notary::{Comparison, MissingLeaves, NodeSignedHead, Notary, TreeEnds, compare, root_of_ends};
+use crate::notary::{
+    Comparison, FrontierWithProof, MissingLeaves, NodeSignedHead, Notary, compare, root_of_frontier,
+};
 use crate::peers::Peers;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
 use crate::raft::{Consensus, Member, NodeId};
@@ -33,10 +35,10 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// if nobody asks for a proof.
 const HEAD_INTERVAL: Duration = Duration::from_secs(60);
 const SIGN_TIMEOUT: Duration = Duration::from_secs(1);
-const MAX_ATTEMPTS: usize = 3;
+const MAX_SIGN_ATTEMPTS: usize = 3;
 
 /// The task that maintains the Merkle tree, and collects signatures for its heads.
-pub(crate) struct Heads {
+pub(crate) struct TreeHeadTask {
     pub consensus: Consensus,
     pub pool: Arc<ConnectionPool>,
     pub peers: Arc<Peers>,
@@ -44,14 +46,14 @@ pub(crate) struct Heads {
     pub applied: watch::Receiver<u64>,
 }
 
-impl Heads {
+impl TreeHeadTask {
     /// Keeps the tree up to date until consensus stops.
     pub async fn run(self: Arc<Self>) {
         tokio::select! {
             biased;
             () = self.follow_journal() => {}
             () = self.sign_regularly() => {}
-            () = self.follow_majority() => {}
+            () = self.resume_signing_on_majority() => {}
         }
     }
 
@@ -128,11 +130,11 @@ impl Heads {
 
     /// Resumes signing once most voters have signed the entries whose sender signatures this node rejects. It
     /// may just lack the authority that issued those certificates.
-    async fn follow_majority(&self) {
+    async fn resume_signing_on_majority(&self) {
         let notary = &self.notary;
         loop {
             sleep(MAJORITY_CHECK_INTERVAL).await;
-            if !notary.doubts() {
+            if !notary.has_unverified_entry() {
                 continue;
             }
             let size = notary.size();
@@ -145,7 +147,7 @@ impl Heads {
                 votes += usize::from(is_same && voters.contains(&node));
             }
             if votes > voters.len() / 2 {
-                notary.trust_leaves(size);
+                notary.resume_signing_if_covered(size);
             }
         }
     }
@@ -161,7 +163,7 @@ impl Heads {
             timeout(SIGN_TIMEOUT, self.fetch_tree_frontier(node, &member, size, signed)).await.ok()?
         });
 
-        let mut tally: Vec<(TreeEnds, usize)> = Vec::new();
+        let mut tally: Vec<(FrontierWithProof, usize)> = Vec::new();
         for (node, ends) in responses.await {
             if !status.voters.contains(&node) {
                 continue;
@@ -197,7 +199,7 @@ impl Heads {
         member: &Member,
         size: u64,
         signed: u64,
-    ) -> Option<TreeEnds> {
+    ) -> Option<FrontierWithProof> {
         let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
         let header = Some(self.pool.header(node, member));
         let reply = client.get_tree(pb::GetTreeRequest { header, size, signed }).await.ok()?.into_inner();
@@ -207,7 +209,7 @@ impl Heads {
         };
         let levels: Vec<Vec<TreeHash>> = reply.levels.iter().map(hashes).collect();
         let consistency = reply.consistency.iter().flat_map(hashes).collect();
-        (!levels.is_empty()).then_some(TreeEnds { levels, consistency })
+        (!levels.is_empty()).then_some(FrontierWithProof { levels, consistency })
     }
 
     /// Asks all other members for their heads over this many leaves, and notes their keys.
@@ -250,7 +252,7 @@ impl Heads {
             let middle = same + (different - same) / 2;
             let theirs = async {
                 let ends = timeout(SIGN_TIMEOUT, self.fetch_tree_frontier(node, member.as_ref()?, middle, 0));
-                root_of_ends(middle, &ends.await.ok()??.levels)
+                root_of_frontier(middle, &ends.await.ok()??.levels)
             };
             let (Some(theirs), Some(ours)) = (theirs.await, self.notary.root(middle).await) else { break };
             if theirs == ours { same = middle } else { different = middle }
@@ -268,7 +270,7 @@ impl Heads {
 
         self.notary.wait_for_size(size).await?;
         let mut size = self.notary.size();
-        for _ in 0..MAX_ATTEMPTS {
+        for _ in 0..MAX_SIGN_ATTEMPTS {
             self.notary.wait_for_size(size).await?;
             let ours = self.notary.sign(size).await.ok()??;
             size = ours.signed.head.size;

@@ -34,11 +34,11 @@ use std::sync::Arc;
 pub(crate) struct Tasks {
     pub autopilot: Arc<autopilot::Autopilot>,
     pub backfill: Arc<backfill::Backfill>,
-    pub heads: Arc<heads::Heads>,
+    pub heads: Arc<heads::TreeHeadTask>,
     pub health: Arc<progress::Health>,
     pub promise_check: Arc<promise_check::PromiseCheck>,
-    pub restrictions: Arc<restrictions::Restrictions>,
-    pub scrub: Arc<scrub::Scrub>,
-    pub surveyor: Arc<survey::Surveyor>,
+    pub restrictions: Arc<restrictions::RestrictionsRecorder>,
+    pub scrub: Arc<scrub::ScrubTask>,
+    pub surveyor: Arc<survey::StatusSurveyor>,
     pub warnings: Arc<warnings::Warnings>,
 }

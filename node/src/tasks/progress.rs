@@ -1,8 +1,8 @@
 //! Samples this node's progress for its health check. [`fitness`] makes the verdict from the samples.
 
-use crate::health::fitness::{self, Facts, Progress, SAMPLE_INTERVAL, StallDetector};
+use crate::health::fitness::{self, FitnessFacts, Progress, SAMPLE_INTERVAL, StallDetector};
 use crate::health::last_survey::Surveys;
-use crate::peers::{CALL_INTERVAL, Peers};
+use crate::peers::{CLOCK_CHECK_INTERVAL, Peers};
 use crate::raft::consensus::Role;
 use crate::raft::transport::ConnectionPool;
 use crate::raft::{Consensus, NodeId, RaftStatus, SnapshotProgress, clocks};
@@ -85,7 +85,7 @@ impl Health {
         let is_leader_stalled = matches!(leader_verdict, Some(Fitness::NotApplying | Fitness::NotDeciding));
 
         let has_called =
-            |voter: NodeId| consensus.last_call(voter).is_some_and(|at| at.elapsed() < CALL_INTERVAL);
+            |voter: NodeId| consensus.last_call(voter).is_some_and(|at| at.elapsed() < CLOCK_CHECK_INTERVAL);
         let callers = status.voters.iter().filter(|voter| **voter == status.node || has_called(**voter));
         let is_called = callers.count() * 2 > status.voters.len();
 
@@ -113,7 +113,7 @@ impl Health {
         if self.pool.cluster().is_none() {
             return Fitness::Unspecified;
         }
-        let facts = Facts {
+        let facts = FitnessFacts {
             election_timeout: self.election_time(),
             is_removed: *self.consensus.removed.borrow(),
             is_barred: !*self.promises_checked.borrow() || self.consensus.is_below_vote_floor(),
@@ -137,7 +137,7 @@ impl Health {
 
     /// On the leader: the voters that are unresponsive, or lack much of its log.
     pub fn lagging_voters(&self, status: &RaftStatus) -> Vec<NodeId> {
-        let is_settled = status.role == Role::Leader && self.progress.stalls.lock().is_settled();
+        let is_settled = status.role == Role::Leader && self.progress.stalls.lock().has_led_long_enough();
         if !is_settled {
             return Vec::new();
         }

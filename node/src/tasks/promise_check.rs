@@ -33,7 +33,7 @@ const SUSPICION_PERIOD: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The interval at which `VERSION` is written again, so that older backups of the directory are recognized.
-const RENEWAL_INTERVAL: Duration = Duration::from_secs(3600);
+const VERSION_REWRITE_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The task that checks the promises of this node.
 pub(crate) struct PromiseCheck {
@@ -51,7 +51,7 @@ impl PromiseCheck {
         self.consensus.restore_sole_voter_promise();
         let mut quiet_period = Duration::ZERO;
         loop {
-            if let Some(fault) = self.forgotten_promise().await {
+            if let Some(fault) = self.find_forgotten_promise().await {
                 return fault;
             }
             if self.consensus.is_vote_floor_unknown() && !self.consensus.find_vote_floor().await {
@@ -68,9 +68,9 @@ impl PromiseCheck {
 
             // The node takes part until the next suspicion.
             checked.send_replace(true);
-            self.catch_up().await;
+            self.wait_until_caught_up().await;
             self.consensus.allow_elections(true);
-            while wait_for_suspicion(RENEWAL_INTERVAL).await.is_err() {
+            while wait_for_suspicion(VERSION_REWRITE_INTERVAL).await.is_err() {
                 self.with_data_dir(DataDir::rewrite_version).await;
             }
             self.consensus.allow_elections(false);
@@ -79,7 +79,7 @@ impl PromiseCheck {
     }
 
     /// Waits until a node whose data directory is a copy has caught up. Until then, it does not campaign.
-    async fn catch_up(&self) {
+    async fn wait_until_caught_up(&self) {
         if !self.data_dir.is_copy() {
             return;
         }
@@ -111,7 +111,7 @@ impl PromiseCheck {
     }
 
     /// Returns a fault if a member knows a promise that this node has forgotten.
-    async fn forgotten_promise(&self) -> Option<Fault> {
+    async fn find_forgotten_promise(&self) -> Option<Fault> {
         let statuses = self.peers.statuses(StatusDetail::Short).await;
         let mut promises = statuses.into_values().filter_map(|status| status.header?.promise);
         let forgotten = promises.find(|promise| !self.consensus.keeps_promise(promise))?;
@@ -119,16 +119,20 @@ impl PromiseCheck {
             Some(last) => format!("entry {} of term {}, which it acknowledged", last.index, last.term),
             None => format!("its vote in term {}", forgotten.term),
         };
-        Some(self.wrong_directory(format!("it is older than the last promise of the node: it lacks {lost}")))
+        Some(
+            self.wrong_directory_fault(format!(
+                "it is older than the last promise of the node: it lacks {lost}"
+            )),
+        )
     }
 
     /// The fault of a node whose data directory is not the one in the membership.
     pub fn directory_mismatch_fault(&self) -> Fault {
         let what = "it is new, but the node is a member with another one, which has its vote and its log";
-        self.wrong_directory(what.into())
+        self.wrong_directory_fault(what.into())
     }
 
-    fn wrong_directory(&self, what: String) -> Fault {
+    fn wrong_directory_fault(&self, what: String) -> Fault {
         let path = self.data_dir.with(|dir| dir.path.clone()).unwrap_or_default();
         let status = self.consensus.status();
         let replacement = if status.voters.iter().eq([&status.node]) {

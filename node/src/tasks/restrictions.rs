@@ -20,7 +20,7 @@ use std::time::Duration;
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The task that records the restrictions.
-pub(crate) struct Restrictions {
+pub(crate) struct RestrictionsRecorder {
     pub consensus: Consensus,
     pub state: State,
     pub pool: Arc<ConnectionPool>,
@@ -28,7 +28,7 @@ pub(crate) struct Restrictions {
     pub seals: Option<Arc<SignatureVerifier>>,
 }
 
-impl Restrictions {
+impl RestrictionsRecorder {
     pub async fn run(self: Arc<Self>) {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
@@ -55,7 +55,7 @@ impl Restrictions {
     /// block.
     pub fn follow(&self) -> Option<RestrictionsRecord> {
         let read = self.state.read_blocking(|ledger| {
-            let is_recorded = ledger.rule_level() >= level::RESTRICTIONS;
+            let is_recorded = ledger.rule_level() >= level::ACCESS_RESTRICTIONS;
             is_recorded.then(|| ledger.restrictions.get(()).cloned().unwrap_or_default())
         });
         let record = read.ok().flatten();
@@ -85,7 +85,7 @@ impl Restrictions {
             .certificate()
             .map(|certificate| certificate.revocations.follow(&recorded.revocation_lists));
         let present = SetRestrictions {
-            seals_from: self.seals.as_ref().map_or(seals_from, |seals| seals.enforced_from()),
+            seals_from: self.seals.as_ref().map_or(seals_from, |seals| seals.enforced_from_index()),
             removed_nodes: removed_nodes(&self.state.applied().membership).ok()?.into_iter().collect(),
             revocation_lists: lists.unwrap_or_else(|| recorded.revocation_lists.clone()),
         };

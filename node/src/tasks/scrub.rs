@@ -28,9 +28,9 @@ const DISK_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 /// The delay before the first round, in which the node catches up.
 const STARTUP_DELAY: Duration = Duration::from_secs(60);
 /// The lowest rate of a round, in bytes a second.
-const MIN_RATE: f64 = 1e6;
+const MIN_BYTES_PER_SECOND: f64 = 1e6;
 /// The rate for suspect files, in bytes a second.
-const SUSPECT_RATE: f64 = 100e6;
+const SUSPECT_BYTES_PER_SECOND: f64 = 100e6;
 /// The fraction of a round that the throttle schedules. The rest is slack for the reads themselves.
 const PLANNED_FRACTION: f64 = 0.9;
 const SUSPECT_POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -43,7 +43,7 @@ const LEAF_BYTES: u64 = 32;
 const JOURNAL_FETCH_BYTES: [u32; 2] = [64 << 10, 4 << 20];
 
 /// The task that scrubs.
-pub(crate) struct Scrub {
+pub(crate) struct ScrubTask {
     pub consensus: Consensus,
     pub state: State,
     pub pool: Arc<ConnectionPool>,
@@ -54,7 +54,7 @@ pub(crate) struct Scrub {
     pub status: Mutex<ScrubStatus>,
 }
 
-impl Scrub {
+impl ScrubTask {
     /// Scrubs for ever. A round takes this long at most.
     pub async fn run(self: Arc<Self>, round: Duration) {
         tokio::select! {
@@ -76,12 +76,12 @@ impl Scrub {
             targets.rotate_left(first);
 
             let total = targets.iter().map(|(_, bytes)| bytes).sum::<u64>().max(1);
-            let rate = MIN_RATE.max(total as f64 / round.mul_f64(PLANNED_FRACTION).as_secs_f64());
+            let rate = MIN_BYTES_PER_SECOND.max(total as f64 / round.mul_f64(PLANNED_FRACTION).as_secs_f64());
             let mut done = 0;
             for (target, bytes) in targets {
                 let report_progress =
                     |read: u64| self.status.lock().set_round_progress(done + read.min(bytes), total);
-                Scrubber::new(self, rate, &report_progress).scrub(target).await;
+                TargetScrubber::new(self, rate, &report_progress).scrub(target).await;
                 done += bytes;
             }
 
@@ -124,7 +124,7 @@ impl Scrub {
             if self.pool.transfers.take_snapshot_failure() {
                 self.state.request_parts_scrub();
             }
-            suspects.extend(self.state.take_suspects().into_iter().map(ScrubTarget::State));
+            suspects.extend(self.state.take_suspect_targets().into_iter().map(ScrubTarget::State));
             let damaged: BTreeSet<ScrubTarget> = self.status.lock().damage.keys().cloned().collect();
             let targets: BTreeSet<ScrubTarget> = suspects.union(&damaged).cloned().collect();
 
@@ -139,7 +139,7 @@ impl Scrub {
 
             suspects.clear();
             for target in &targets {
-                Scrubber::new(self, SUSPECT_RATE, &|_| {}).scrub(target.clone()).await;
+                TargetScrubber::new(self, SUSPECT_BYTES_PER_SECOND, &|_| {}).scrub(target.clone()).await;
             }
             last_targets = targets;
             last_attempt = Instant::now();
@@ -161,8 +161,8 @@ impl Scrub {
 }
 
 /// Scrubs one target at a limited rate.
-struct Scrubber<'a> {
-    task: &'a Arc<Scrub>,
+struct TargetScrubber<'a> {
+    task: &'a Arc<ScrubTask>,
     /// The bytes that may be read in a second.
     rate: f64,
     /// Called with the bytes that have been read so far.
@@ -171,9 +171,13 @@ struct Scrubber<'a> {
     started: Instant,
 }
 
-impl<'a> Scrubber<'a> {
-    fn new(task: &'a Arc<Scrub>, rate: f64, report_progress: &'a (dyn Fn(u64) + Sync)) -> Scrubber<'a> {
-        Scrubber { task, rate, report_progress, bytes_read: 0, started: Instant::now() }
+impl<'a> TargetScrubber<'a> {
+    fn new(
+        task: &'a Arc<ScrubTask>,
+        rate: f64,
+        report_progress: &'a (dyn Fn(u64) + Sync),
+    ) -> TargetScrubber<'a> {
+        TargetScrubber { task, rate, report_progress, bytes_read: 0, started: Instant::now() }
     }
 
     /// Scrubs the target, and records in the status whether damage remains.
@@ -204,7 +208,7 @@ impl<'a> Scrubber<'a> {
             ScrubTarget::State(target) => self.scrub_state(target).await,
             ScrubTarget::Log(path) => self.scrub_log(path).await,
             ScrubTarget::Tree => self.scrub_tree().await,
-            ScrubTarget::Identity => self.scrub_identity().await,
+            ScrubTarget::Identity => self.scrub_identity_files().await,
         }
     }
 
@@ -225,7 +229,7 @@ impl<'a> Scrubber<'a> {
         let repairs_before = state.repair_count();
         let scrub = Arc::new(Mutex::new(state.scrub(target.clone())));
         loop {
-            match on_disk(&scrub, StateScrub::step).await? {
+            match run_blocking_step(&scrub, StateScrub::step).await? {
                 ScrubStep::Read(bytes) => self.throttle(bytes).await,
                 ScrubStep::Done => break,
                 ScrubStep::NeedsPeer(request, damage) => {
@@ -234,7 +238,8 @@ impl<'a> Scrubber<'a> {
                         continue;
                     }
                     let known = damage.clone();
-                    let is_repaired = on_disk(&scrub, move |scrub| scrub.repair_locally(&known)).await?;
+                    let is_repaired =
+                        run_blocking_step(&scrub, move |scrub| scrub.repair_locally(&known)).await?;
                     if !is_repaired && result.is_ok() {
                         result = Err(damage);
                     }
@@ -268,7 +273,7 @@ impl<'a> Scrubber<'a> {
         let mut members = self.task.consensus.status().members;
         members.remove(&pool.node());
         let repair_with = async |bytes: Option<bytes::Bytes>| match bytes {
-            Some(bytes) => on_disk(scrub, move |scrub| scrub.repair_with(&bytes)).await,
+            Some(bytes) => run_blocking_step(scrub, move |scrub| scrub.repair_with(&bytes)).await,
             None => Ok(false),
         };
 
@@ -305,7 +310,7 @@ impl<'a> Scrubber<'a> {
         let damage = loop {
             let consensus = self.task.consensus.clone();
             let file = path.to_path_buf();
-            match host::blocking(move || consensus.check_log(&file, offset)).await? {
+            match host::blocking(move || consensus.verify_log_file_step(&file, offset)).await? {
                 Ok(Some(next)) => {
                     self.throttle(next - offset).await;
                     offset = next;
@@ -333,14 +338,14 @@ impl<'a> Scrubber<'a> {
         Ok(())
     }
 
-    async fn scrub_identity(&mut self) -> Result<(), Fault> {
+    async fn scrub_identity_files(&mut self) -> Result<(), Fault> {
         let task = self.task.clone();
         host::blocking(move || task.repair_identity_files()).await?
     }
 }
 
 /// Runs a step of a scrub on a thread that may block.
-async fn on_disk<T: Send + 'static>(
+async fn run_blocking_step<T: Send + 'static>(
     scrub: &Arc<Mutex<StateScrub>>,
     work: impl FnOnce(&mut StateScrub) -> Result<T, Fault> + Send + 'static,
 ) -> Result<T, Fault> {

@@ -16,30 +16,31 @@ use std::time::Duration;
 /// The timeout for a client. The largest entries hold the ledger's lock for over a second.
 pub(crate) const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout for another node, and for every caller of a node that is unfit.
-pub(crate) const SHORT_TIMEOUT: Duration = Duration::from_millis(300);
+pub(crate) const PEER_OR_UNFIT_TIMEOUT: Duration = Duration::from_millis(300);
 /// The interval of surveys while nobody asks.
 const SURVEY_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The task that takes surveys.
-pub(crate) struct Surveyor {
+pub(crate) struct StatusSurveyor {
     pub state: State,
     pub health: Arc<Health>,
     pub warnings: Arc<Warnings>,
     pub restore: Arc<LastRestoreCache>,
 }
 
-impl Surveyor {
+impl StatusSurveyor {
     /// Keeps the last survey recent.
     pub async fn run(self: Arc<Self>) {
         loop {
-            self.survey(SHORT_TIMEOUT).await;
+            self.survey(PEER_OR_UNFIT_TIMEOUT).await;
             tokio::time::sleep(SURVEY_INTERVAL).await;
         }
     }
 
     /// A new survey, or the last one if that takes too long.
     pub async fn survey(self: &Arc<Self>, timeout: Duration) -> Arc<Survey> {
-        let timeout = if fitness::counts_as_fit(self.health.fitness()) { timeout } else { SHORT_TIMEOUT };
+        let timeout =
+            if fitness::counts_as_fit(self.health.fitness()) { timeout } else { PEER_OR_UNFIT_TIMEOUT };
         let taken = async {
             let guard = self.health.surveys.lock.clone().lock_owned().await;
             let surveyor = self.clone();
@@ -66,7 +67,7 @@ impl Surveyor {
     fn take_survey(&self) -> Survey {
         let number = self.health.surveys.last.lock().number + 1;
         let sizes = self.state.sizes();
-        let disk_free = self.warnings.disk_free();
+        let disk_free = self.warnings.free_disk_fraction();
         let warnings = self.warnings.of_node();
         let mut survey = Survey { number, sizes, disk_free, warnings, ..Survey::default() };
 

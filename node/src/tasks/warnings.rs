@@ -3,7 +3,7 @@
 //! `gongji status`, the console and the metrics all show these, so their thresholds are only here.
 
 use super::autopilot::Autopilot;
-use super::scrub::Scrub;
+use super::scrub::ScrubTask;
 use crate::health::audit_log::AuditLog;
 use crate::health::last_backup::BackupConfirmations;
 use crate::health::last_survey::RaisedWarning;
@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The fraction of the disk that should be free.
-const MIN_FREE_DISK: f64 = 0.1;
+const MIN_FREE_DISK_FRACTION: f64 = 0.1;
 /// The clock skew above which a node warns. At twice this skew, it stops leading.
 const WARNING_CLOCK_SKEW: Duration = Duration::from_secs(5);
 /// The median sync time from which a disk counts as slow. A healthy disk needs a few milliseconds.
@@ -44,7 +44,7 @@ pub(crate) struct Warnings {
     pub notary: Arc<Notary>,
     pub data_dir: SharedDataDir,
     pub confirmed: Arc<BackupConfirmations>,
-    pub scrub: Arc<Scrub>,
+    pub scrub: Arc<ScrubTask>,
     pub autopilot: Arc<Autopilot>,
     pub audit_log: Option<Arc<AuditLog>>,
     /// The nodes that have reported an applied entry that the leader lacks, each with that entry's index.
@@ -54,7 +54,7 @@ pub(crate) struct Warnings {
 impl Warnings {
     /// Records that a peer has applied an entry that the leader lacks. The audit log keeps this across
     /// restarts.
-    pub fn note_overruled(&self, node: NodeId, index: u64) {
+    pub fn note_overruled_peer(&self, node: NodeId, index: u64) {
         if self.overruled_peers.lock().insert(node, index).is_some() {
             return;
         }
@@ -74,16 +74,16 @@ impl Warnings {
         let by_kind = [
             (Warning::Clock, Vec::from_iter(self.clock_warning())),
             (Warning::Certificate, certificate.unwrap_or_default()),
-            (Warning::Disk, Vec::from_iter(self.disk_warning())),
+            (Warning::Disk, Vec::from_iter(self.low_disk_space_warning())),
             (Warning::SlowDisk, Vec::from_iter(self.slow_disk_warning())),
             (Warning::Checkpoint, Vec::from_iter(self.checkpoint_warning())),
-            (Warning::Copy, Vec::from_iter(self.copy_warning())),
+            (Warning::Copy, Vec::from_iter(self.copied_disk_warning())),
             (Warning::Archive, Vec::from_iter(self.provincial_archive_warning())),
             (Warning::Damage, Vec::from_iter(self.damage_warning())),
             (Warning::Repair, self.state.recovery_notes()),
-            (Warning::Repair, Vec::from_iter(self.screening_warning())),
-            (Warning::History, self.history_warnings()),
-            (Warning::NoCandidate, self.no_candidate_warnings()),
+            (Warning::Repair, Vec::from_iter(self.forced_dry_run_warning())),
+            (Warning::History, self.diverged_history_warnings()),
+            (Warning::NoCandidate, self.no_replacement_warnings()),
         ];
         let mut warnings = Vec::new();
         for (kind, texts) in by_kind {
@@ -113,7 +113,7 @@ impl Warnings {
             .then(|| format!("its disk is slow, a sync takes {ms} ms: check the disk (iostat -x 5)"))
     }
 
-    fn screening_warning(&self) -> Option<String> {
+    fn forced_dry_run_warning(&self) -> Option<String> {
         let text = "a bug in this version has stopped the ledger once, so each transaction gets a dry run first: upgrade (see docs/restore.md)";
         self.proposer.screening().map(|_| text.into())
     }
@@ -129,7 +129,7 @@ impl Warnings {
         Some(format!("{text}: not mended yet; see that the other nodes run, and check the disk"))
     }
 
-    fn history_warnings(&self) -> Vec<String> {
+    fn diverged_history_warnings(&self) -> Vec<String> {
         let evidence = &self.notary.evidence;
         let dir = evidence.dir.display();
         let mut warnings = Vec::new();
@@ -149,7 +149,7 @@ impl Warnings {
         warnings
     }
 
-    fn no_candidate_warnings(&self) -> Vec<String> {
+    fn no_replacement_warnings(&self) -> Vec<String> {
         let describe = |voter| {
             format!(
                 "voter {voter} is absent, and no learner can replace it: start it, or name a sound learner (gongji cluster autopilot)"
@@ -158,7 +158,7 @@ impl Warnings {
         self.autopilot.status.lock().without_candidate.iter().map(describe).collect()
     }
 
-    fn copy_warning(&self) -> Option<String> {
+    fn copied_disk_warning(&self) -> Option<String> {
         if !self.data_dir.is_copy() {
             return None;
         }
@@ -177,19 +177,19 @@ impl Warnings {
         is_skewed.then(|| cause::CLOCK.hint.replace("{place}", &clocks::describe_skew(skew_ms)))
     }
 
-    fn disk_warning(&self) -> Option<String> {
-        let inodes = cause::free_inodes(self.state.dir()).filter(|free| *free < MIN_FREE_DISK);
+    fn low_disk_space_warning(&self) -> Option<String> {
+        let inodes = cause::free_inodes(self.state.dir()).filter(|free| *free < MIN_FREE_DISK_FRACTION);
         if let Some(free) = inodes {
             let used = 100.0 * (1.0 - free);
             return Some(format!("{used:.0} % of the files that fit on the disk exist: delete some (df -i)"));
         }
-        let free = self.disk_free().filter(|free| *free < MIN_FREE_DISK)?;
+        let free = self.free_disk_fraction().filter(|free| *free < MIN_FREE_DISK_FRACTION)?;
         let used = 100.0 * (1.0 - free);
         Some(format!("disk is {used:.0} % full: enlarge it, or set state.journal_keep"))
     }
 
     /// The free fraction of the disk with the node's data. None if the system does not report it.
-    pub(super) fn disk_free(&self) -> Option<f64> {
+    pub(super) fn free_disk_fraction(&self) -> Option<f64> {
         let disk = rustix::fs::statvfs(self.state.dir()).ok()?;
         Some(disk.f_bavail as f64 / disk.f_blocks.max(1) as f64)
     }
@@ -199,7 +199,7 @@ impl Warnings {
         Duration::from_millis(self.consensus.time().0.abs_diff(time.0))
     }
 
-    fn founded(&self) -> Option<Stamp> {
+    fn cluster_founded_at(&self) -> Option<Stamp> {
         Some(founded_at(self.pool.cluster()?).min(self.consensus.time()))
     }
 
@@ -207,7 +207,7 @@ impl Warnings {
         // The old cluster's backup service may never find a restored cluster.
         let cluster = self.pool.cluster().map(wire::cluster_to_proto).unwrap_or_default();
         let awaits_service = Restore::of(&cluster).is_some() && self.confirmed.backup.at().is_none();
-        let restored = self.founded().filter(|_| awaits_service);
+        let restored = self.cluster_founded_at().filter(|_| awaits_service);
         let minutes = self.age_of(self.confirmed.archive.at().or(restored)?).as_secs() / 60;
         (minutes >= MAX_ARCHIVE_MINUTES).then(|| format!("the national backup service has had no successful run for {minutes} minutes: journalctl -u gongji-backup"))
     }
@@ -226,7 +226,7 @@ impl Warnings {
 
     fn backup_warning(&self) -> Option<String> {
         let last = self.confirmed.backup.at();
-        let age = self.age_of(last.or(self.founded())?);
+        let age = self.age_of(last.or(self.cluster_founded_at())?);
         let hours = age.as_secs() / 3_600;
         (age > MAX_BACKUP_AGE).then(|| match last {
             Some(_) => format!("the last backup is {hours} hours old: gongji backup save, with the version of the nodes"),

@@ -1,6 +1,6 @@
 //! The certificate of this node.
 
-use super::revocations::{RECEIVED_LISTS, Revocations};
+use super::revocations::{RECEIVED_LISTS_FOLDER, Revocations};
 use client::trust::{CertificateRefused, Holder, Keyring, Name, NodeConnector, Purpose};
 use host::NodeId;
 use host::fault::Fault;
@@ -24,7 +24,7 @@ impl Certificate {
     /// Checks that a certificate names this node, and that others will accept it. Fails if the certificate is
     /// not for this node, or no trusted authority has issued it.
     pub(crate) fn open(keyring: &Keyring, node: NodeId, data_dir: &Path) -> Result<Certificate, Fault> {
-        let received_dir = data_dir.join(RECEIVED_LISTS);
+        let received_dir = data_dir.join(RECEIVED_LISTS_FOLDER);
         let keyring = keyring.with_lists(received_dir.clone());
         let keys = keyring.keys();
         let pair = keys.pair(&Purpose::Node(node));

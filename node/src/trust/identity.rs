@@ -88,7 +88,7 @@ fn is_platform_transaction(name: &Name, transaction: &Transaction) -> bool {
     match (transaction.caller, &transaction.call) {
         (Caller::Agency(area), ledger::Call::ReviseBill(_)) => *own == area.province().code(),
         (Caller::Province(province), ledger::Call::ReportRepeated(report)) => {
-            *own == province.code() && report.program.as_str() == ledger::query::catch_up::BILLS
+            *own == province.code() && report.program.as_str() == ledger::query::catch_up::BILLS_PROGRAM_NAME
         }
         _ => false,
     }
@@ -110,7 +110,7 @@ fn job_may_send(job: &Job, transaction: &Transaction, needs_system: bool) -> boo
 }
 
 /// True for methods that change the cluster or export the ledger.
-pub(crate) fn is_administration(path: &str) -> bool {
+pub(crate) fn is_admin_method(path: &str) -> bool {
     let method = path.strip_prefix("/gongji.v1.Cluster/").filter(|_| !Access::of(path).callers.is_empty());
     method.is_some_and(|method| !["Status", "ServerInfo"].contains(&method))
 }
@@ -237,12 +237,12 @@ impl Identity {
     /// Restricts the identity to the names that may call this method. Otherwise, one name could give access
     /// to the method, and another to the records.
     pub(crate) fn narrowed_to_method(self, path: &str, node: NodeId) -> Identity {
-        self.narrowed(|name| may_call(name, path, node))
+        self.narrowed_to_names(|name| may_call(name, path, node))
     }
 
     /// Keeps only the names that satisfy `counts`, if there are any. A certificate without a job keeps all
     /// its names, for compatibility with versions that had no jobs.
-    fn narrowed(self, counts: impl Fn(&Name) -> bool) -> Identity {
+    fn narrowed_to_names(self, counts: impl Fn(&Name) -> bool) -> Identity {
         match &self {
             Identity::Named(holder) if holder.names.len() > 1 && self.has_job() && self.has_name(&counts) => {
                 let mut holder = Holder::clone(holder);
@@ -331,9 +331,9 @@ impl Identity {
     /// Keeps only the names that may state the clerk or approver in the metadata.
     pub(crate) fn narrowed_to_message(self, metadata: &MetadataMap) -> Identity {
         if metadata.contains_key(proto::STAFF) {
-            self.narrowed(is_agency_itself)
+            self.narrowed_to_names(is_agency_itself)
         } else if metadata.contains_key(proto::APPROVER) {
-            self.narrowed(|name| Role::Agency.includes(name))
+            self.narrowed_to_names(|name| Role::Agency.includes(name))
         } else {
             self
         }

@@ -51,7 +51,7 @@ pub struct IssueError {
     cause: String,
 }
 
-fn failed_at<E: Display>(step: impl Display) -> impl FnOnce(E) -> IssueError {
+fn error_at_step<E: Display>(step: impl Display) -> impl FnOnce(E) -> IssueError {
     move |cause| IssueError { step: step.to_string(), cause: cause.to_string() }
 }
 
@@ -62,7 +62,7 @@ pub fn validity_from_now(time: Duration) -> Range<SystemTime> {
     now - Duration::from_secs(3_600)..now + time
 }
 
-fn date(time: SystemTime) -> impl Into<time::OffsetDateTime> {
+fn to_date_time(time: SystemTime) -> impl Into<time::OffsetDateTime> {
     time::OffsetDateTime::from(time)
 }
 
@@ -86,12 +86,12 @@ impl Authority {
         params.subject_alt_names = vec![uri(&Name::National, ledger)?];
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        params.not_before = date(valid.start).into();
-        params.not_after = date(valid.end).into();
+        params.not_before = to_date_time(valid.start).into();
+        params.not_after = to_date_time(valid.end).into();
         params.serial_number = Some(serial());
         let certificate =
-            params.self_signed(&key).map_err(failed_at("make the authority's certificate"))?.pem();
-        fs::create_dir_all(folder).map_err(failed_at(format!("make {}", folder.display())))?;
+            params.self_signed(&key).map_err(error_at_step("make the authority's certificate"))?.pem();
+        fs::create_dir_all(folder).map_err(error_at_step(format!("make {}", folder.display())))?;
         write_new(&folder.join("ca.crt"), 0o666, &certificate)?;
         write_new(&folder.join("ca.key"), 0o600, &key.serialize_pem())?;
         Authority::open(folder)
@@ -100,9 +100,9 @@ impl Authority {
     /// Opens an authority. Fails if a file is missing or damaged.
     pub fn open(folder: &Path) -> Result<Authority, IssueError> {
         let certificate = read(&folder.join("ca.crt"))?;
-        let key = KeyPair::from_pem(&read(&folder.join("ca.key"))?).map_err(failed_at("read ca.key"))?;
-        let ledger = client::trust::ledger_of(&certificate).map_err(failed_at("read ca.crt"))?;
-        let issuer = Issuer::from_ca_cert_pem(&certificate, key).map_err(failed_at("read ca.crt"))?;
+        let key = KeyPair::from_pem(&read(&folder.join("ca.key"))?).map_err(error_at_step("read ca.key"))?;
+        let ledger = client::trust::ledger_of(&certificate).map_err(error_at_step("read ca.crt"))?;
+        let issuer = Issuer::from_ca_cert_pem(&certificate, key).map_err(error_at_step("read ca.crt"))?;
         Ok(Authority { folder: folder.to_owned(), ledger, certificate, issuer })
     }
 
@@ -136,14 +136,14 @@ impl Authority {
             let cause = format!(
                 "the certificate {serial} of the same key was revoked, so the holder needs a new key"
             );
-            return Err(failed_at(step)(cause));
+            return Err(error_at_step(step)(cause));
         }
 
         let first = names.first().map(Name::to_string).unwrap_or_default();
         let local = ["localhost", "127.0.0.1"].map(str::to_owned);
         let is_node = names.iter().any(|name| matches!(name, Name::Node(_)));
         let hosts: Vec<String> = local.into_iter().filter(|_| is_node).chain(hosts.iter().cloned()).collect();
-        let mut params = CertificateParams::new(hosts).map_err(failed_at(step))?;
+        let mut params = CertificateParams::new(hosts).map_err(error_at_step(step))?;
         for name in names {
             params.subject_alt_names.push(uri(name, &self.ledger)?);
         }
@@ -151,12 +151,12 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages =
             vec![ExtendedKeyUsagePurpose::ClientAuth, ExtendedKeyUsagePurpose::ServerAuth];
-        params.not_before = date(valid.start).into();
-        params.not_after = date(valid.end).into();
+        params.not_before = to_date_time(valid.start).into();
+        params.not_after = to_date_time(valid.end).into();
         let serial = serial();
         params.serial_number = Some(serial.clone());
         params.use_authority_key_identifier_extension = true;
-        let certificate = params.signed_by(key, &self.issuer).map_err(failed_at(step))?;
+        let certificate = params.signed_by(key, &self.issuer).map_err(error_at_step(step))?;
 
         let names: Vec<String> = names.iter().map(Name::to_string).collect();
         let until = valid.end.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
@@ -171,7 +171,7 @@ impl Authority {
         let path = self.folder.join(file);
         let file = OpenOptions::new().append(true).create(true).open(&path);
         let written = file.and_then(|mut file| file.write_all(line.as_bytes()));
-        written.map_err(failed_at(format!("write {}", path.display())))
+        written.map_err(error_at_step(format!("write {}", path.display())))
     }
 
     /// The serial number of a revoked certificate with this key, if there is one. Certificates issued by
@@ -222,7 +222,7 @@ impl Authority {
             };
             revoked.push(RevokedCertParams {
                 serial_number: SerialNumber::from_slice(&number.to_be_bytes()),
-                revocation_time: date(since).into(),
+                revocation_time: to_date_time(since).into(),
                 reason_code: None,
                 invalidity_date: None,
             });
@@ -234,15 +234,17 @@ impl Authority {
 
         let number = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
         let list = CertificateRevocationListParams {
-            this_update: date(now).into(),
-            next_update: date(now + 30 * DAY).into(),
+            this_update: to_date_time(now).into(),
+            next_update: to_date_time(now + 30 * DAY).into(),
             crl_number: SerialNumber::from(number),
             issuing_distribution_point: None,
             revoked_certs: revoked,
             key_identifier_method: KeyIdMethod::Sha256,
         };
-        let list =
-            list.signed_by(&self.issuer).and_then(|list| list.pem()).map_err(failed_at("make the list"))?;
+        let list = list
+            .signed_by(&self.issuer)
+            .and_then(|list| list.pem())
+            .map_err(error_at_step("make the list"))?;
         write(&self.folder.join("issued"), &(lines.join("\n") + "\n"))?;
         write(&self.folder.join("ca.crl"), &list)?;
         Ok(count)
@@ -250,11 +252,11 @@ impl Authority {
 }
 
 fn uri(name: &Name, ledger: &str) -> Result<SanType, IssueError> {
-    Ok(SanType::URI(name.uri(ledger).try_into().map_err(failed_at("write the name"))?))
+    Ok(SanType::URI(name.uri(ledger).try_into().map_err(error_at_step("write the name"))?))
 }
 
 fn new_key() -> Result<KeyPair, IssueError> {
-    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(failed_at("make a key"))
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(error_at_step("make a key"))
 }
 
 fn serial() -> SerialNumber {
@@ -265,19 +267,19 @@ fn serial() -> SerialNumber {
 }
 
 fn read(path: &Path) -> Result<String, IssueError> {
-    fs::read_to_string(path).map_err(failed_at(format!("read {}", path.display())))
+    fs::read_to_string(path).map_err(error_at_step(format!("read {}", path.display())))
 }
 
 /// Replaces a file as a whole, or not at all.
 fn write(path: &Path, text: &str) -> Result<(), IssueError> {
-    files::replace(path, text.as_bytes()).map_err(failed_at(format!("write {}", path.display())))
+    files::replace(path, text.as_bytes()).map_err(error_at_step(format!("write {}", path.display())))
 }
 
 /// Creates a file with these access rights.
 fn write_new(path: &Path, mode: u32, text: &str) -> Result<(), IssueError> {
     let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path);
     let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
-    written.map_err(failed_at(format!("write {}", path.display())))
+    written.map_err(error_at_step(format!("write {}", path.display())))
 }
 
 /// The fingerprint of a public key, in eight groups that two people can compare by telephone.
@@ -290,12 +292,12 @@ pub fn fingerprint(key: &impl PublicKeyData) -> String {
 /// name of both files without their extensions. Fails if a key with this name exists, or the folder cannot be
 /// written.
 pub fn request(folder: &Path, file: &str, name: &Name) -> Result<String, IssueError> {
-    fs::create_dir_all(folder).map_err(failed_at(format!("make {}", folder.display())))?;
+    fs::create_dir_all(folder).map_err(error_at_step(format!("make {}", folder.display())))?;
     let key = new_key()?;
     let mut params = CertificateParams::default();
     params.distinguished_name.push(DnType::CommonName, name.to_string());
     let request = params.serialize_request(&key).and_then(|request| request.pem());
-    let request = request.map_err(failed_at("make the request"))?;
+    let request = request.map_err(error_at_step("make the request"))?;
     write_new(&folder.join(format!("{file}.key")), 0o600, &key.serialize_pem())?;
     write(&folder.join(format!("{file}.csr")), &request)?;
     Ok(fingerprint(&key))
@@ -306,13 +308,13 @@ pub fn request(folder: &Path, file: &str, name: &Name) -> Result<String, IssueEr
 pub fn read_request_key(path: &Path) -> Result<SubjectPublicKeyInfo, IssueError> {
     let step = format!("read {}", path.display());
     let text = read(path)?;
-    let malformed = || failed_at(&step)(rcgen::Error::CouldNotParseCertificationRequest);
+    let malformed = || error_at_step(&step)(rcgen::Error::CouldNotParseCertificationRequest);
     let (_, pem) = parse_x509_pem(text.as_bytes()).map_err(|_| malformed())?;
     let (_, request) = X509CertificationRequest::from_der(&pem.contents).map_err(|_| malformed())?;
     let signed = request.verify_signature().map_err(|_| rcgen::Error::InvalidCertificationRequestSignature);
-    signed.map_err(failed_at(&step))?;
+    signed.map_err(error_at_step(&step))?;
     SubjectPublicKeyInfo::from_der(request.certification_request_info.subject_pki.raw)
-        .map_err(failed_at(&step))
+        .map_err(error_at_step(&step))
 }
 
 /// The folder in which [`for_this_machine`] puts the certificates for the roles in the demo.
@@ -334,7 +336,7 @@ pub fn for_this_machine(folder: &Path, nodes: &[u64], hosts: &[String]) -> Resul
     let issue_into = |folder: &Path, file: &str, names: &[Name], hosts: &[String]| {
         let key = new_key()?;
         let certificate = authority.issue(names, hosts, &key, unlimited_validity())?;
-        fs::create_dir_all(folder).map_err(failed_at(format!("make {}", folder.display())))?;
+        fs::create_dir_all(folder).map_err(error_at_step(format!("make {}", folder.display())))?;
         write_new(&folder.join(format!("{file}.key")), 0o600, &key.serialize_pem())?;
         write(&folder.join(format!("{file}.crt")), &certificate)?;
         write(&folder.join("ca.crt"), &authority.certificate)
@@ -351,7 +353,7 @@ pub fn for_this_machine(folder: &Path, nodes: &[u64], hosts: &[String]) -> Resul
     let others = [Name::National, Name::Platform, Name::Auditor, operator];
     let everybody: Vec<Name> = others.into_iter().chain(provinces).collect();
     issue_into(folder, "client", &everybody, &[])?;
-    fs::remove_dir_all(&authority_dir).map_err(failed_at("forget the authority"))
+    fs::remove_dir_all(&authority_dir).map_err(error_at_step("forget the authority"))
 }
 
 #[cfg(test)]

@@ -27,7 +27,7 @@ const MAX_UNVERIFIED_BYTES: usize = 2 << 20;
 
 /// What is known of a list's signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Signature {
+pub(super) enum SignatureStatus {
     Verified,
     /// No trusted authority has the name of its issuer.
     UnknownIssuer,
@@ -40,9 +40,9 @@ pub(super) enum Signature {
 type Revocation = [u8; 32];
 
 #[derive(Debug)]
-pub(super) struct List {
+pub(super) struct ParsedRevocationList {
     der: Vec<u8>,
-    pub signature: Signature,
+    pub signature: SignatureStatus,
     /// The issuer's name, for messages.
     pub issuer_name: String,
     /// The issuer's name and key, and the part of its certificates that the list covers.
@@ -53,16 +53,16 @@ pub(super) struct List {
     has_holds: bool,
 }
 
-impl List {
+impl ParsedRevocationList {
     /// Parses a DER-encoded list. None if certificate verification cannot use it.
-    pub fn read(der: &[u8], authorities: &Authorities) -> Option<List> {
+    pub fn read(der: &[u8], authorities: &Authorities) -> Option<ParsedRevocationList> {
         let trusted = authorities.certificates();
         let (signature, signer) = match ListSignature::of(der, trusted).ok()? {
             ListSignature::By(signer) => {
-                (Signature::Verified, Some(X509Certificate::from_der(&trusted[signer]).ok()?.1))
+                (SignatureStatus::Verified, Some(X509Certificate::from_der(&trusted[signer]).ok()?.1))
             }
-            ListSignature::UnknownIssuer => (Signature::UnknownIssuer, None),
-            ListSignature::Wrong => (Signature::Wrong, None),
+            ListSignature::UnknownIssuer => (SignatureStatus::UnknownIssuer, None),
+            ListSignature::Wrong => (SignatureStatus::Wrong, None),
         };
 
         let (_, list) = CertificateRevocationList::from_der(der).ok()?;
@@ -80,7 +80,7 @@ impl List {
             let time = revoked.revocation_date.timestamp().to_be_bytes();
             blake3::hash(&[&scope[..], &time, revoked.raw_serial()].concat()).into()
         });
-        Some(List {
+        Some(ParsedRevocationList {
             der: der.to_vec(),
             signature,
             issuer_name: list.issuer().to_string(),
@@ -92,15 +92,15 @@ impl List {
     }
 
     /// How many lists to keep for each revocation: one if this list is verified, otherwise two.
-    fn wanted_copies(&self) -> usize {
-        if self.signature == Signature::Verified { 1 } else { 2 }
+    fn copies_per_revocation(&self) -> usize {
+        if self.signature == SignatureStatus::Verified { 1 } else { 2 }
     }
 }
 
 #[derive(Debug, Default)]
 pub(super) struct RevocationSet {
     /// In the order in which they were added.
-    lists: Vec<List>,
+    lists: Vec<ParsedRevocationList>,
     /// The number of lists with each revocation.
     copies: HashMap<Revocation, usize>,
 }
@@ -110,19 +110,22 @@ impl RevocationSet {
     /// authorities.
     pub fn of(lists: &[u8], authorities: &Authorities) -> RevocationSet {
         let mut set = RevocationSet::default();
-        split_lists(lists).filter_map(|der| List::read(der, authorities)).for_each(|list| set.push(list));
+        split_lists(lists)
+            .filter_map(|der| ParsedRevocationList::read(der, authorities))
+            .for_each(|list| set.push(list));
         set
     }
 
     /// Adds the revocations of a list. Returns true if the set has changed.
-    pub fn add(&mut self, list: List) -> bool {
-        let is_new = !self.covers_revocations(&list, list.wanted_copies()) || self.changes_holds(&list);
+    pub fn add(&mut self, list: ParsedRevocationList) -> bool {
+        let is_new =
+            !self.covers_revocations(&list, list.copies_per_revocation()) || self.changes_holds(&list);
         if !is_new || self.lists().any(|der| der == list.der) || !self.has_room_for(&list) {
             return false;
         }
         self.push(list);
         while let Some(redundant) = self.lists.iter().position(|list| {
-            self.covers_revocations(list, list.wanted_copies() + 1) && self.is_superseded(list)
+            self.covers_revocations(list, list.copies_per_revocation() + 1) && self.is_superseded(list)
         }) {
             for revocation in self.lists.remove(redundant).revocations {
                 self.copies.entry(revocation).and_modify(|count| *count -= 1);
@@ -132,7 +135,7 @@ impl RevocationSet {
     }
 
     /// True if the set already has this list, or all its revocations and its changes to holds.
-    pub fn contains(&self, list: &List) -> bool {
+    pub fn contains(&self, list: &ParsedRevocationList) -> bool {
         self.lists().any(|der| der == list.der)
             || (self.covers_revocations(list, 1) && !self.changes_holds(list))
     }
@@ -147,7 +150,7 @@ impl RevocationSet {
         self.lists().flatten().copied().collect()
     }
 
-    fn push(&mut self, list: List) {
+    fn push(&mut self, list: ParsedRevocationList) {
         for revocation in &list.revocations {
             *self.copies.entry(*revocation).or_default() += 1;
         }
@@ -155,34 +158,40 @@ impl RevocationSet {
     }
 
     /// The other lists with the same scope.
-    fn siblings(&self, list: &List) -> impl Iterator<Item = &List> {
+    fn lists_with_same_scope(
+        &self,
+        list: &ParsedRevocationList,
+    ) -> impl Iterator<Item = &ParsedRevocationList> {
         self.lists.iter().filter(|other| other.scope == list.scope && other.der != list.der)
     }
 
     /// True if enough newer lists of the same scope replace this list's holds. A list without holds is also
     /// superseded by equally new lists.
-    fn is_superseded(&self, list: &List) -> bool {
-        let supersedes =
-            |other: &&List| other.issued > list.issued || (other.issued == list.issued && !list.has_holds);
-        self.siblings(list).filter(supersedes).count() >= list.wanted_copies()
+    fn is_superseded(&self, list: &ParsedRevocationList) -> bool {
+        let supersedes = |other: &&ParsedRevocationList| {
+            other.issued > list.issued || (other.issued == list.issued && !list.has_holds)
+        };
+        self.lists_with_same_scope(list).filter(supersedes).count() >= list.copies_per_revocation()
     }
 
     /// True if the list is not superseded, and contains holds or may lift those of an older list.
-    fn changes_holds(&self, list: &List) -> bool {
-        let is_lifted =
-            |other: &List| other.has_holds && other.issued < list.issued && !self.is_superseded(other);
-        !self.is_superseded(list) && (list.has_holds || self.siblings(list).any(is_lifted))
+    fn changes_holds(&self, list: &ParsedRevocationList) -> bool {
+        let is_lifted = |other: &ParsedRevocationList| {
+            other.has_holds && other.issued < list.issued && !self.is_superseded(other)
+        };
+        !self.is_superseded(list) && (list.has_holds || self.lists_with_same_scope(list).any(is_lifted))
     }
 
-    fn covers_revocations(&self, list: &List, count: usize) -> bool {
+    fn covers_revocations(&self, list: &ParsedRevocationList, count: usize) -> bool {
         list.revocations.iter().all(|revocation| self.copies.get(revocation) >= Some(&count))
     }
 
-    fn has_room_for(&self, list: &List) -> bool {
-        if list.signature == Signature::Verified {
+    fn has_room_for(&self, list: &ParsedRevocationList) -> bool {
+        if list.signature == SignatureStatus::Verified {
             return self.lists.len() < MAX_LISTS;
         }
-        let unverified = self.lists.iter().chain([list]).filter(|list| list.signature != Signature::Verified);
+        let unverified =
+            self.lists.iter().chain([list]).filter(|list| list.signature != SignatureStatus::Verified);
         self.lists.len() < MAX_LISTS
             && unverified.clone().count() <= MAX_UNVERIFIED_LISTS
             && unverified.map(|list| list.der.len()).sum::<usize>() <= MAX_UNVERIFIED_BYTES
@@ -263,7 +272,7 @@ mod tests {
                 let given = [order % 9, order / 9 % 9, order / 81].map(|number| &lists[number][..]);
                 let mut set = RevocationSet::default();
                 for der in given {
-                    set.add(List::read(der, &authorities).expect("a list"));
+                    set.add(ParsedRevocationList::read(der, &authorities).expect("a list"));
                 }
                 let is_intact = |der: &&[u8]| *der != damaged;
                 let expected = serials_in(given.into_iter().filter(is_intact));
@@ -276,7 +285,7 @@ mod tests {
     fn the_list_that_lifts_a_hold_is_kept_in_any_order_and_the_next_one_is_not_needed() {
         let issuer = Issuer::new();
         let trusted = Authorities::open(issuer.0.path()).expect("trusted");
-        let read = |der: &[u8]| List::read(der, &trusted).expect("a list");
+        let read = |der: &[u8]| ParsedRevocationList::read(der, &trusted).expect("a list");
         // The first list stays needed for a revocation that the second one lacks.
         let holding = issuer.list_on(1, 1 | 2, 4);
         let lifting = issuer.list_on(2, 1, 0);
@@ -297,10 +306,10 @@ mod tests {
         for (authorities, kept) in [(trusted, 1), (Authorities::default(), 2)] {
             let mut set = RevocationSet::default();
             for serials in [0, 1, 3, 7, 15, 15, 15, 15] {
-                set.add(List::read(&issuer.list(serials), &authorities).expect("a list"));
+                set.add(ParsedRevocationList::read(&issuer.list(serials), &authorities).expect("a list"));
             }
             assert_eq!(set.lists().count(), kept);
-            assert!(!set.add(List::read(&issuer.list(3), &authorities).expect("a list")));
+            assert!(!set.add(ParsedRevocationList::read(&issuer.list(3), &authorities).expect("a list")));
         }
     }
 }

@@ -4,7 +4,7 @@
 //! stores the lists in its data directory, so that they apply immediately after a restart. Nodes compare
 //! digests every two seconds, and notice then if their lists differ.
 
-use super::revocation_set::{List, RevocationSet, Signature, split_lists};
+use super::revocation_set::{ParsedRevocationList, RevocationSet, SignatureStatus, split_lists};
 use bytes::Bytes;
 use client::proof::tree::sha256;
 use client::trust::{Keyring, Keys};
@@ -19,24 +19,24 @@ use std::sync::Arc;
 /// The maximum size of the revocation lists in the ledger, which is enough for 20,000 certificates.
 const MAX_RECORDED_BYTES: usize = 1 << 20;
 /// The folder for the lists, in the data directory.
-pub(crate) const RECEIVED_LISTS: &str = "revoked";
+pub(crate) const RECEIVED_LISTS_FOLDER: &str = "revoked";
 
 #[derive(Debug)]
 pub(crate) struct Revocations {
     /// The keyring also reads the lists in `folder`.
     keyring: Keyring,
     folder: PathBuf,
-    known: Mutex<Known>,
+    known: Mutex<ListsInForce>,
     /// Held while lists are added and written.
     write_lock: Mutex<()>,
     /// The last comparison with the ledger.
-    compared: Mutex<Option<Comparison>>,
+    compared: Mutex<Option<LastLedgerMerge>>,
     /// The hash of the last lists that were requested from each node.
     requested: Mutex<HashMap<NodeId, Bytes>>,
 }
 
 #[derive(Debug, Default)]
-struct Known {
+struct ListsInForce {
     /// The lists in DER, one after the other.
     lists: Bytes,
     hash: Bytes,
@@ -44,7 +44,7 @@ struct Known {
 }
 
 #[derive(Debug)]
-struct Comparison {
+struct LastLedgerMerge {
     keys: Arc<Keys>,
     recorded: Vec<u8>,
     /// The recorded lists, with what this node adds to them.
@@ -76,7 +76,7 @@ impl Revocations {
     pub(super) fn warnings(&self) -> Vec<String> {
         let keys = self.keyring.keys();
         let found = keys.authorities().wrongly_signed_lists().into_iter();
-        let found = found.filter_map(|der| List::read(der, keys.authorities()));
+        let found = found.filter_map(|der| ParsedRevocationList::read(der, keys.authorities()));
         let mut warnings = self.known.lock().warnings.clone();
         warnings.extend(found.map(|list| wrong_signature_warning(&list)));
         warnings.into_iter().collect()
@@ -103,25 +103,25 @@ impl Revocations {
     pub(crate) fn add(&self, lists: &[u8]) -> Result<bool, Fault> {
         let _guard = self.write_lock.lock();
         let keys = self.keyring.keys();
-        let read = |der: &[u8]| List::read(der, keys.authorities());
+        let read = |der: &[u8]| ParsedRevocationList::read(der, keys.authorities());
         let own = || keys.authorities().lists().iter().filter_map(|der| read(der));
         let mut set = RevocationSet::of(&self.lists(), keys.authorities());
-        let mut add = |list: List| list.signature != Signature::Wrong && set.add(list);
+        let mut add = |list: ParsedRevocationList| list.signature != SignatureStatus::Wrong && set.add(list);
         own().for_each(|list| _ = add(list));
         let mut has_grown = false;
         split_lists(lists).filter_map(read).for_each(|list| has_grown |= add(list));
 
         let lists = Bytes::from(set.concatenated());
         let left_out = own().filter(|list| !set.contains(list)).map(|list| match list.signature {
-            Signature::Wrong => wrong_signature_warning(&list),
+            SignatureStatus::Wrong => wrong_signature_warning(&list),
             _ => "there are too many revocation lists to pass them on: copy each one to every node".into(),
         });
         let too_long = (lists.len() > MAX_RECORDED_BYTES)
             .then_some("the revocation lists exceed 1 MiB, so backups lack them: keep copies");
         let warnings = left_out.chain(too_long.map(String::from)).collect();
-        *self.known.lock() = Known { hash: Bytes::copy_from_slice(&sha256(&lists)), lists, warnings };
+        *self.known.lock() = ListsInForce { hash: Bytes::copy_from_slice(&sha256(&lists)), lists, warnings };
         self.keyring.pin_lists(set.lists());
-        store(set.lists(), &self.folder)?;
+        store_lists(set.lists(), &self.folder)?;
         Ok(has_grown)
     }
 
@@ -138,9 +138,10 @@ impl Revocations {
         let stored = self.add(recorded);
 
         // Verified lists come first, in case not all have room.
-        let mut known: Vec<List> =
-            split_lists(&self.lists()).filter_map(|der| List::read(der, keys.authorities())).collect();
-        known.sort_by_key(|list| list.signature != Signature::Verified);
+        let mut known: Vec<ParsedRevocationList> = split_lists(&self.lists())
+            .filter_map(|der| ParsedRevocationList::read(der, keys.authorities()))
+            .collect();
+        known.sort_by_key(|list| list.signature != SignatureStatus::Verified);
         let mut set = RevocationSet::of(recorded, keys.authorities());
         let mut extended = recorded.to_vec();
         for list in known {
@@ -150,7 +151,8 @@ impl Revocations {
         }
         match stored {
             Ok(_) => {
-                *compared = Some(Comparison { keys, recorded: recorded.to_vec(), extended: extended.clone() })
+                *compared =
+                    Some(LastLedgerMerge { keys, recorded: recorded.to_vec(), extended: extended.clone() })
             }
             Err(fault) => tracing::warn!(%fault, "the revocation lists are not stored"),
         }
@@ -158,7 +160,7 @@ impl Revocations {
     }
 }
 
-fn wrong_signature_warning(list: &List) -> String {
+fn wrong_signature_warning(list: &ParsedRevocationList) -> String {
     format!(
         "a revocation list of {} has a wrong signature, and revokes nothing: copy it again",
         list.issuer_name
@@ -166,7 +168,7 @@ fn wrong_signature_warning(list: &List) -> String {
 }
 
 /// Writes these lists to the folder, and removes all others.
-fn store<'a>(lists: impl Iterator<Item = &'a [u8]>, folder: &Path) -> Result<(), Fault> {
+fn store_lists<'a>(lists: impl Iterator<Item = &'a [u8]>, folder: &Path) -> Result<(), Fault> {
     let mut others = if folder.exists() { files::list(folder)? } else { Vec::new() };
     for list in lists {
         let path = write_list(list, folder)?;
@@ -190,7 +192,7 @@ fn write_list(list: &[u8], folder: &Path) -> Result<PathBuf, Fault> {
 
 /// Copies an old node's revocation lists into the data directory of a recovered cluster.
 pub(crate) fn copy_revocation_lists(old_dir: &Path, data_dir: &Path) -> Result<(), Fault> {
-    let folder = old_dir.join(RECEIVED_LISTS);
+    let folder = old_dir.join(RECEIVED_LISTS_FOLDER);
     let found = if folder.exists() { files::list(&folder)? } else { Vec::new() };
     found
         .iter()
@@ -200,5 +202,5 @@ pub(crate) fn copy_revocation_lists(old_dir: &Path, data_dir: &Path) -> Result<(
 /// Writes the lists from a restored ledger into the data directory, so that they apply from the cluster's
 /// first connection on.
 pub(crate) fn restore_revocation_lists(lists: &[u8], data_dir: &Path) -> Result<(), Fault> {
-    split_lists(lists).try_for_each(|list| write_list(list, &data_dir.join(RECEIVED_LISTS)).map(drop))
+    split_lists(lists).try_for_each(|list| write_list(list, &data_dir.join(RECEIVED_LISTS_FOLDER)).map(drop))
 }

@@ -122,11 +122,11 @@ impl SignatureVerifier {
     }
 
     /// The log index from which this node refuses unsigned messages.
-    pub(crate) fn enforced_from(&self) -> Option<u64> {
+    pub(crate) fn enforced_from_index(&self) -> Option<u64> {
         self.required_from.or(*self.inherited_from.lock())
     }
 
-    fn signer(
+    fn verify_signer(
         &self,
         seal: &pb::Seal,
         hashes: &[TreeHash],
@@ -151,7 +151,7 @@ impl SignatureVerifier {
         }
         let hashes: Vec<TreeHash> = transactions.iter().map(transaction_hash).collect();
         let signer = self
-            .signer(&seal, &hashes, self.keyring.keys().authorities(), time)
+            .verify_signer(&seal, &hashes, self.keyring.keys().authorities(), time)
             .map_err(|error| bad(format!("is refused: {error}")))?;
         // A transaction without a caller or a call is refused individually, so it does not fail the whole
         // message.
@@ -218,7 +218,7 @@ impl SignatureVerifier {
                 return Err("a seal covers transactions that are not there".into());
             };
             let message = pb::Seal::decode(&*seal.seal).map_err(|error| error.to_string())?;
-            let signer = self.signer(&message, &hashes, authorities, time);
+            let signer = self.verify_signer(&message, &hashes, authorities, time);
             let signer = signer
                 .map_err(|error| format!("the seal of transaction {} is refused: {error}", seal.first))?;
 

@@ -19,7 +19,7 @@ use crate::files::container::{
 };
 use crate::recovery::{build_generation, create_folders, make_current};
 use crate::snapshot::source::PartSource;
-use crate::store::parts::END_NAME;
+use crate::store::parts::TRAILER_NAME;
 use crate::{Applied, LogId, Snapshot, StateSettings, files, snapshot};
 use host::fault::Fault;
 use ledger::Stamp;
@@ -35,10 +35,10 @@ use std::sync::Arc;
 const BACKUP_MAGIC: &[u8; 8] = b"GJBACK02";
 /// The first version of backups. Its records were different.
 const BACKUP_V1_MAGIC: &[u8; 8] = b"GJBACK01";
-const CHANGES_MAGIC: &[u8; 8] = b"GJCHNG01";
+const DIFFERENTIAL_MAGIC: &[u8; 8] = b"GJCHNG01";
 const ARCHIVE_MAGIC: &[u8; 8] = b"GJLOGS01";
 /// Bytes that are read from a snapshot at a time.
-const READ_BYTES: u64 = 1 << 20;
+const READ_CHUNK_BYTES: u64 = 1 << 20;
 
 /// The head of a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,7 +61,7 @@ pub struct BackupHead {
     pub program: String,
     /// For a differential backup, the full backup that has the unchanged parts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub base: Option<Base>,
+    pub base: Option<BaseBackup>,
     /// The version of the program whose panic has stopped an earlier cluster of this ledger.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub panicked_version: Option<String>,
@@ -69,7 +69,7 @@ pub struct BackupHead {
 
 /// The full backup on which a differential backup is based.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Base {
+pub struct BaseBackup {
     /// Its last log index.
     pub index: u64,
     /// The sum of the digests of all parts once the changes are applied, in hexadecimal.
@@ -93,7 +93,8 @@ impl BackupHead {
 
     /// Reads the head from the first bytes of a file. They are not verified.
     pub fn from_file_start(beginning: &[u8]) -> Option<BackupHead> {
-        let rest = beginning.strip_prefix(BACKUP_MAGIC).or_else(|| beginning.strip_prefix(CHANGES_MAGIC))?;
+        let rest =
+            beginning.strip_prefix(BACKUP_MAGIC).or_else(|| beginning.strip_prefix(DIFFERENTIAL_MAGIC))?;
         let length = u32::from_le_bytes(rest.first_chunk().copied()?);
         serde_json::from_slice(beginning.get(HEAD_OFFSET as usize..)?.get(..length as usize)?).ok()
     }
@@ -186,9 +187,9 @@ impl BackupStream {
         path: &Path,
     ) -> Result<BackupStream, Fault> {
         let parts = snapshot.open_parts()?;
-        head.base = Some(Base { index: base, parts: hex::encode(parts.digest().bytes()) });
+        head.base = Some(BaseBackup { index: base, parts: hex::encode(parts.digest().bytes()) });
         let mut writer = BlockWriter::create(path, snapshot::MAGIC, &[], Layout::Archival)?;
-        parts.scan(&[], END_NAME, |name, row| {
+        parts.scan(&[], TRAILER_NAME, |name, row| {
             if parts.has_changed(&row, base) {
                 writer.append(name, Some(&parts.read(name, row.location)?))
             } else {
@@ -196,7 +197,7 @@ impl BackupStream {
             }
         })?;
         writer.finish()?;
-        BackupStream::with_header(path, encode_header(CHANGES_MAGIC, &to_json(&head)))
+        BackupStream::with_header(path, encode_header(DIFFERENTIAL_MAGIC, &to_json(&head)))
     }
 
     /// Estimates the size of the file that [`BackupStream::open`] writes. Fails if the snapshot cannot be
@@ -205,7 +206,7 @@ impl BackupStream {
         let Some(index) = base_index(snapshot, since) else { return Ok(snapshot.bytes) };
         let parts = snapshot.open_parts()?;
         let mut bytes = 0;
-        parts.scan(&[], END_NAME, |name, row| {
+        parts.scan(&[], TRAILER_NAME, |name, row| {
             let changed = if parts.has_changed(&row, index) { row.location.length } else { 0 };
             bytes += name.len() as u64 + u64::from(changed);
             Ok(())
@@ -260,8 +261,8 @@ impl BackupStream {
         }
         let mut chunk = vec![
             0;
-            usize::try_from(self.remaining_bytes.min(READ_BYTES))
-                .expect("a chunk has at most READ_BYTES")
+            usize::try_from(self.remaining_bytes.min(READ_CHUNK_BYTES))
+                .expect("a chunk has at most READ_CHUNK_BYTES")
         ];
         self.file.read_exact(&mut chunk).map_err(|e| Fault::io("read file", &self.path, e))?;
         self.remaining_bytes -= chunk.len() as u64;
@@ -306,7 +307,7 @@ pub fn archive_head(path: &Path) -> Result<ArchiveHead, Fault> {
 }
 
 fn open_backup(path: &Path) -> Result<BlockReader, Fault> {
-    open(path, CHANGES_MAGIC).or_else(|_| open(path, BACKUP_MAGIC))
+    open(path, DIFFERENTIAL_MAGIC).or_else(|_| open(path, BACKUP_MAGIC))
 }
 
 /// The digest with these hexadecimal digits.
@@ -378,7 +379,7 @@ pub fn verify_backup(path: &Path) -> Result<BackupHead, Fault> {
         damage = damage.take().or(checked.err());
         Ok(())
     })?;
-    let damaged = |what: String| Err(Fault::corrupt(path.display(), what, other_backup_hint(path)));
+    let damaged = |what: String| Err(Fault::corrupt(path.display(), what, damaged_backup_hint(path)));
     match damage {
         Some(what) => damaged(format!("a part of its state: {what}")),
         None if ledger.digest != digest => {
@@ -436,17 +437,17 @@ pub(crate) fn create_state(dir: &Path, applied: Applied, source: PartSource) -> 
     create_folders(dir)?;
     let generation =
         build_generation(dir, Some((applied, source)), None, &StateSettings::offline(), &Arc::default())?
-            .with_keys(&StateSettings::offline())?;
+            .open_or_build_keys(&StateSettings::offline())?;
     make_current(dir, generation.store.number)
 }
 
 /// The hint for the operator if a backup file is damaged.
-fn other_backup_hint(path: &Path) -> String {
+fn damaged_backup_hint(path: &Path) -> String {
     format!("ls -l {}; use another backup", path.parent().unwrap_or(Path::new(".")).display())
 }
 
 fn open(path: &Path, magic: &[u8; 8]) -> Result<BlockReader, Fault> {
-    let hint = other_backup_hint(path);
+    let hint = damaged_backup_hint(path);
     if magic == BACKUP_MAGIC
         && let Ok(reader) = BlockReader::open(path, BACKUP_V1_MAGIC, Layout::Archival, hint.clone())
     {

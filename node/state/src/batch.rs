@@ -13,10 +13,10 @@ use std::ops::{Deref, Range};
 use std::sync::{Arc, OnceLock, Weak};
 
 /// The size of an encoded payment without an invoice, roughly.
-const TRANSACTION_BYTES: usize = 120;
+const TYPICAL_TRANSACTION_BYTES: usize = 120;
 /// The prefix byte of an encoded batch that has senders. It differs from every version byte of the codec.
 /// Adding the senders as a new field instead would force all transactions into the slower, extended encoding.
-const WITH_SENDERS: u8 = 0x80;
+const WITH_SENDERS_PREFIX: u8 = 0x80;
 
 /// The transactions of one log entry. They are encoded once, and decoded at most once per node.
 #[derive(Clone)]
@@ -25,7 +25,7 @@ pub struct Batch(Arc<BatchInner>);
 struct BatchInner {
     bytes: Bytes,
     decoded: OnceLock<(Stamp, SignedTransactions)>,
-    /// The batch from which [`Batch::without_decoded`] has made this one.
+    /// The batch from which [`Batch::without_decoded_cache`] has made this one.
     original: Weak<BatchInner>,
 }
 
@@ -39,11 +39,11 @@ impl Batch {
     /// Creates a batch with the leader's timestamp.
     pub fn new(stamp: Stamp, transactions: impl Into<SignedTransactions>) -> Batch {
         let signed = transactions.into();
-        let mut bytes = Vec::with_capacity((1 + signed.transactions.len()) * TRANSACTION_BYTES);
+        let mut bytes = Vec::with_capacity((1 + signed.transactions.len()) * TYPICAL_TRANSACTION_BYTES);
         if signed.senders.is_empty() {
             codec::encode_into(&(stamp, &signed), &mut bytes);
         } else {
-            bytes.push(WITH_SENDERS);
+            bytes.push(WITH_SENDERS_PREFIX);
             codec::encode_into(&(stamp, &signed, &signed.senders), &mut bytes);
         }
         Batch(Arc::new(BatchInner {
@@ -60,14 +60,14 @@ impl Batch {
 
     /// A copy for the log's cache. It does not keep the decoded transactions, which are several times as
     /// large as the bytes.
-    pub fn without_decoded(&self) -> Batch {
+    pub fn without_decoded_cache(&self) -> Batch {
         let bytes = self.0.bytes.clone();
         let original = Arc::downgrade(&self.0);
         Batch(Arc::new(BatchInner { bytes, decoded: OnceLock::new(), original }))
     }
 
-    /// Undoes [`Batch::without_decoded`]: returns the original if it is still alive, or else a batch with the
-    /// same bytes.
+    /// Undoes [`Batch::without_decoded_cache`]: returns the original if it is still alive, or else a batch
+    /// with the same bytes.
     pub fn upgrade(&self) -> Batch {
         match self.0.original.upgrade() {
             Some(original) => Batch(original),
@@ -83,7 +83,7 @@ impl Batch {
     /// The leader's timestamp, read without decoding the batch. None if the batch is too short.
     pub fn stamp(&self) -> Option<Stamp> {
         // The timestamp follows the version byte.
-        let encoded = self.0.bytes.strip_prefix(&[WITH_SENDERS]).unwrap_or(&self.0.bytes);
+        let encoded = self.0.bytes.strip_prefix(&[WITH_SENDERS_PREFIX]).unwrap_or(&self.0.bytes);
         let bytes = encoded.get(1..)?.first_chunk()?;
         Some(Stamp(u64::from_le_bytes(*bytes)))
     }
@@ -104,7 +104,7 @@ impl Batch {
 }
 
 fn decode(bytes: &[u8]) -> Result<(Stamp, SignedTransactions), codec::DecodeError> {
-    let Some(bytes) = bytes.strip_prefix(&[WITH_SENDERS]) else { return codec::decode(bytes) };
+    let Some(bytes) = bytes.strip_prefix(&[WITH_SENDERS_PREFIX]) else { return codec::decode(bytes) };
     let (stamp, signed, senders): (Stamp, SignedTransactions, Senders) = codec::decode(bytes)?;
     // Every batch has only one encoding.
     if senders.is_empty() {
@@ -225,7 +225,7 @@ mod tests {
     #[test]
     fn a_lean_copy_shares_the_transactions_and_does_not_keep_them() {
         let batch = Batch::new(Stamp(7), Vec::new());
-        let lean = batch.without_decoded();
+        let lean = batch.without_decoded_cache();
         assert!(Arc::ptr_eq(&lean.upgrade().0, &batch.0));
         drop(batch);
         assert_eq!(lean.upgrade().content(), Ok((Stamp(7), &[][..])));

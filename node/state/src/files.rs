@@ -10,7 +10,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 /// The description of damage that the disk reports itself.
-pub const UNREADABLE: &str = "the disk cannot read it";
+pub const UNREADABLE_MESSAGE: &str = "the disk cannot read it";
 
 /// Syncs a folder. Without this, new and renamed files may be lost in a power failure.
 pub fn sync_dir(dir: &Path) -> Result<(), Fault> {
@@ -118,7 +118,7 @@ pub fn read(path: &Path) -> Result<Option<Vec<u8>>, Fault> {
         Ok(bytes) => Ok(Some(bytes)),
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) if host::is_unreadable(&error) => {
-            tracing::warn!(path = %path.display(), %error, "{UNREADABLE}");
+            tracing::warn!(path = %path.display(), %error, "{UNREADABLE_MESSAGE}");
             Ok(Some(Vec::new()))
         }
         Err(e) => Err(Fault::io("read file", path, e)),
@@ -158,7 +158,11 @@ pub fn salvage(path: &Path) -> io::Result<SalvagedFile> {
 
 /// The fault for a read that has failed. An unreadable sector is damage, for which `damaged` makes the fault.
 pub fn read_fault(path: &Path, error: io::Error, damaged: impl FnOnce(&str) -> Fault) -> Fault {
-    if host::is_unreadable(&error) { damaged(UNREADABLE) } else { Fault::io("read file", path, error) }
+    if host::is_unreadable(&error) {
+        damaged(UNREADABLE_MESSAGE)
+    } else {
+        Fault::io("read file", path, error)
+    }
 }
 
 /// Returns the error of a read as damage, or none if the read succeeded. Fails if the error is

@@ -4,7 +4,7 @@ use crate::Applied;
 use crate::apply::decisions::Decisions;
 use crate::checkpoint::pacer::Pacer;
 use crate::journal::Journal;
-use crate::poison::{Poison, Progress, StallDetector};
+use crate::poison::{Poison, StallDetector, WriteProgress};
 use crate::repair::Repairs;
 use crate::settings::{MemoryPressure, StateSettings};
 use crate::snapshot::Snapshot;
@@ -33,7 +33,7 @@ pub const DIGEST_HISTORY_LEN: usize = 4096;
 /// | 2 | `applying` | one entry, the start of a checkpoint, or the installing of a snapshot |
 /// | 3 | `memory` | one entry, one query, or one step of a checkpoint |
 /// | 4 | `store`, `snapshots`, `stall_detector`, `KeyStore::merges` | a look-up, the removal of old snapshots, or a merge of keys |
-/// | 5 | `applied`, `digests`, `decisions`, `memory_pressure`, `pacer`, the block cache, and all other locks of [`Store`], [`Journal`], [`Repairs`] and [`Progress`] | one access |
+/// | 5 | `applied`, `digests`, `decisions`, `memory_pressure`, `pacer`, the block cache, and all other locks of [`Store`], [`Journal`], [`Repairs`] and [`WriteProgress`] | one access |
 ///
 /// No thread holds two locks of the same level. The locks of level 4 are held while these are taken:
 ///
@@ -59,7 +59,7 @@ pub(crate) struct Inner {
     /// Locked while an entry is applied and handed to the journal.
     pub(crate) applying: Mutex<()>,
     /// The ledger.
-    pub(crate) memory: DiskLock<Memory>,
+    pub(crate) memory: DiskLock<MemoryState>,
     /// A copy of the position in `memory`, for callers that must not wait for that lock. It is only set under
     /// that lock.
     pub(crate) applied: Mutex<Applied>,
@@ -84,7 +84,7 @@ pub(crate) struct Inner {
     pub(crate) checkpoint_worker: Worker<Weak<Inner>>,
     pub(crate) pacer: Arc<Pacer>,
     /// The progress of the thread that holds `writing`.
-    pub(crate) progress: Arc<Progress>,
+    pub(crate) progress: Arc<WriteProgress>,
     /// Watches that progress while a checkpoint is due or running.
     pub(crate) stall_detector: Mutex<Option<StallDetector>>,
 
@@ -109,7 +109,7 @@ pub(crate) struct Inner {
 }
 
 /// The state in memory.
-pub(crate) struct Memory {
+pub(crate) struct MemoryState {
     pub(crate) ledger: Box<ledger::State>,
     pub(crate) applied: Applied,
 }

@@ -49,7 +49,7 @@ const QUEUE_CAPACITY: usize = 64;
 const SEND_THRESHOLD_BYTES: usize = 4 << 10;
 
 /// The size of an encoded answer, roughly.
-const ANSWER_BYTES: usize = 100;
+const TYPICAL_ANSWER_BYTES: usize = 100;
 
 /// The size of the batch's length at the start of a body.
 const BATCH_LENGTH_BYTES: usize = size_of::<u32>();
@@ -70,7 +70,7 @@ pub struct JournalRecord {
 impl JournalRecord {
     /// The size in the journal before compression, roughly.
     fn bytes(&self) -> usize {
-        self.batch.bytes().len() + self.answers.len() * ANSWER_BYTES
+        self.batch.bytes().len() + self.answers.len() * TYPICAL_ANSWER_BYTES
     }
 }
 
@@ -99,7 +99,7 @@ enum Command {
 }
 
 /// The sender for the result, if somebody waits for it.
-type Reply = Option<Sender<Result<(), Fault>>>;
+type ReplySender = Option<Sender<Result<(), Fault>>>;
 
 /// The newest records, from which watchers that keep up are served without a read from disk.
 #[derive(Default)]
@@ -116,7 +116,7 @@ pub(crate) struct Journal {
     recent: Mutex<RecentCache>,
     /// Buffered records that have not been sent to the writer yet.
     held: Mutex<Vec<JournalRecord>>,
-    writer: Worker<(Command, Reply)>,
+    writer: Worker<(Command, ReplySender)>,
     poison: Arc<Poison>,
 }
 
@@ -191,7 +191,7 @@ impl Journal {
 
     /// Writes all waiting entries, so that they can be read from the files.
     pub(crate) fn flush(&self) -> Result<(), Fault> {
-        self.request(Command::Flush)
+        self.send_and_wait(Command::Flush)
     }
 
     /// The last index that was appended or is known to be missing.
@@ -207,7 +207,7 @@ impl Journal {
         if let Some(record) = record {
             self.recent.lock().push(record.clone(), self.recent_bytes);
             self.held.lock().push(record);
-            self.hand_over(SEND_THRESHOLD_BYTES)?;
+            self.send_held_records(SEND_THRESHOLD_BYTES)?;
         }
         self.files.covered.store(index, Ordering::Release);
         Ok(())
@@ -215,7 +215,7 @@ impl Journal {
 
     /// Makes everything up to `covered` durable, and records this in the file MARK.
     pub(crate) fn sync(&self, covered: u64) -> Result<(), Fault> {
-        self.request(Command::Sync(covered))
+        self.send_and_wait(Command::Sync(covered))
     }
 
     /// Marks all entries after the covered ones, up to and including `last`, as a gap.
@@ -223,7 +223,7 @@ impl Journal {
         if last <= self.covered() {
             return Ok(());
         }
-        self.request(Command::Gap(last))?;
+        self.send_and_wait(Command::Gap(last))?;
         *self.recent.lock() = RecentCache::default();
         self.files.covered.store(last, Ordering::Release);
         Ok(())
@@ -291,15 +291,15 @@ impl Journal {
     }
 
     /// Sends a command to the journal's thread, and waits for its result.
-    fn request(&self, command: Command) -> Result<(), Fault> {
-        self.hand_over(1)?;
+    fn send_and_wait(&self, command: Command) -> Result<(), Fault> {
+        self.send_held_records(1)?;
         let (reply, result) = channel();
         self.send(command, Some(reply))?;
         result.recv().unwrap_or_else(|_| Err(self.writer_fault()))
     }
 
     /// Sends the held records to the writer if they have at least this size. The lock keeps them in order.
-    fn hand_over(&self, min_bytes: usize) -> Result<(), Fault> {
+    fn send_held_records(&self, min_bytes: usize) -> Result<(), Fault> {
         let mut held = self.held.lock();
         if held.iter().map(JournalRecord::bytes).sum::<usize>() < min_bytes {
             return Ok(());
@@ -307,7 +307,7 @@ impl Journal {
         self.send(Command::Append(std::mem::take(&mut held)), None)
     }
 
-    fn send(&self, command: Command, reply: Reply) -> Result<(), Fault> {
+    fn send(&self, command: Command, reply: ReplySender) -> Result<(), Fault> {
         if self.writer.send((command, reply)) { Ok(()) } else { Err(self.writer_fault()) }
     }
 
@@ -325,7 +325,7 @@ impl Drop for Journal {
     /// Writes all waiting entries. They are not synced, because the log has them.
     fn drop(&mut self) {
         // A fault has been logged when it poisoned the state.
-        self.request(Command::Flush).ok();
+        self.send_and_wait(Command::Flush).ok();
     }
 }
 
@@ -361,7 +361,7 @@ impl RecentCache {
 
 impl JournalWriter {
     /// Executes a command. Returns false if it failed, and then nothing more is written.
-    fn execute(&mut self, command: Command, reply: Reply) -> bool {
+    fn execute(&mut self, command: Command, reply: ReplySender) -> bool {
         let JournalWriter { writer, poison, steps, dir } = self;
         let result = catch_panic("write journal", dir, || {
             steps.at("journal order");
@@ -389,7 +389,7 @@ impl JournalWriter {
 
 /// Encodes the body of a record, before compression.
 pub(crate) fn encode_body(batch: &[u8], answers: &[Answer]) -> Vec<u8> {
-    let mut raw = Vec::with_capacity(BATCH_LENGTH_BYTES + batch.len() + answers.len() * ANSWER_BYTES);
+    let mut raw = Vec::with_capacity(BATCH_LENGTH_BYTES + batch.len() + answers.len() * TYPICAL_ANSWER_BYTES);
     raw.extend_from_slice(&u32::try_from(batch.len()).expect("a log entry is far below 4 GiB").to_le_bytes());
     codec::copy_into(batch, &mut raw);
     codec::encode_into(&answers, &mut raw);

@@ -82,11 +82,11 @@ use checkpoint::checkpoint_on_request;
 use host::clock::duration_histogram;
 use host::fault::Fault;
 use host::{DiskLock, Worker};
-use inner::{CheckpointState, EntryDigest, Inner, Memory};
+use inner::{CheckpointState, EntryDigest, Inner, MemoryState};
 use journal::Journal;
 use ledger::Stamp;
 use parking_lot::{Mutex, RwLock};
-use poison::{Poison, Progress};
+use poison::{Poison, WriteProgress};
 use prometheus_client::metrics::histogram::Histogram;
 use recovery::Generation;
 use repair::Repairs;
@@ -184,7 +184,7 @@ impl State {
             tracing::warn!(dir = %dir.display(), "{note}");
         }
 
-        let progress = Arc::new(Progress::default());
+        let progress = Arc::new(WriteProgress::default());
         let recorded = progress.clone();
         settings.steps = settings.steps.after(move |step| recorded.record(step));
         let checkpoint_worker = Worker::start("checkpoint", 1, checkpoint_on_request)
@@ -204,7 +204,7 @@ impl State {
             applying: Mutex::default(),
             is_on_disk: AtomicBool::new(ledger::is_on_disk(&ledger)),
             rule_level: ledger.rule_level().into(),
-            memory: DiskLock::new(Memory { ledger, applied: applied.clone() }),
+            memory: DiskLock::new(MemoryState { ledger, applied: applied.clone() }),
             applied: Mutex::new(applied),
             memory_pressure: Mutex::new(MemoryPressure::Low),
             journal,

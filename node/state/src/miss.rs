@@ -61,7 +61,7 @@ use std::task::Poll;
 use tokio::sync::Semaphore;
 
 /// The reads of one query that are in flight at most.
-const READS_PER_QUERY: usize = 32;
+const MAX_READS_PER_QUERY: usize = 32;
 /// The maximum number of reads in flight for all queries together. Each takes one of the runtime's blocking
 /// threads, which other tasks need too.
 static READS: Semaphore = Semaphore::const_new(128);
@@ -129,7 +129,7 @@ impl Miss {
     }
 
     async fn fetch(self) {
-        let shares = self.0.chunks(self.0.len().div_ceil(READS_PER_QUERY)).map(<[Fetch]>::to_vec);
+        let shares = self.0.chunks(self.0.len().div_ceil(MAX_READS_PER_QUERY)).map(<[Fetch]>::to_vec);
         let reads: Vec<_> = shares.map(fetch_sequentially).collect();
         join_all(reads).await;
     }
@@ -149,14 +149,14 @@ async fn fetch_sequentially(fetches: Vec<Fetch>) {
 }
 
 /// Runs one attempt of a query, with the blocks in `held` available to it.
-fn attempt<T>(held: &PinnedBlocks, work: impl FnOnce() -> T) -> Result<T, Miss> {
-    struct Restore(Option<PinnedBlocks>);
-    impl Drop for Restore {
+fn run_attempt<T>(held: &PinnedBlocks, work: impl FnOnce() -> T) -> Result<T, Miss> {
+    struct PinnedBlocksGuard(Option<PinnedBlocks>);
+    impl Drop for PinnedBlocksGuard {
         fn drop(&mut self) {
             HELD.set(self.0.take());
         }
     }
-    let _outer = Restore(HELD.replace(Some(held.clone())));
+    let _outer = PinnedBlocksGuard(HELD.replace(Some(held.clone())));
     Miss::catch(work)
 }
 
@@ -167,7 +167,7 @@ pub async fn retry<F: Future>(mut query: impl FnMut(Attempt) -> F) -> F::Output 
     loop {
         let result = {
             let mut running = pin!(async { query(Attempt(())).await });
-            poll_fn(|context| match attempt(&held, || running.as_mut().poll(context)) {
+            poll_fn(|context| match run_attempt(&held, || running.as_mut().poll(context)) {
                 Ok(poll) => poll.map(Ok),
                 Err(miss) => Poll::Ready(Err(miss)),
             })
@@ -185,7 +185,7 @@ pub async fn retry<F: Future>(mut query: impl FnMut(Attempt) -> F) -> F::Output 
 pub fn retry_blocking<T>(mut query: impl FnMut(Attempt) -> T) -> T {
     let held = PinnedBlocks::default();
     loop {
-        match attempt(&held, || query(Attempt(()))) {
+        match run_attempt(&held, || query(Attempt(()))) {
             Ok(answer) => return answer,
             Err(Miss(fetches)) => _ = read_in_parallel(&fetches, |fetch| fetch()),
         }
@@ -202,7 +202,7 @@ pub fn overlap<I: IntoIterator, T>(items: I, mut read: impl FnMut(I::Item) -> T)
             Ok(value) => found.push(value),
             Err(Miss(fetches)) => missing.extend(fetches),
         }
-        if missing.len() >= READS_PER_QUERY {
+        if missing.len() >= MAX_READS_PER_QUERY {
             break;
         }
     }

@@ -77,7 +77,7 @@ pub(crate) fn catch_panic<T>(
 
 /// The progress of the thread that writes to disk.
 #[derive(Default)]
-pub(crate) struct Progress(Mutex<LastStep>);
+pub(crate) struct WriteProgress(Mutex<LastStep>);
 
 #[derive(Clone, Copy, Default)]
 struct LastStep {
@@ -87,7 +87,7 @@ struct LastStep {
     name: &'static str,
 }
 
-impl Progress {
+impl WriteProgress {
     pub(crate) fn record(&self, step: &'static str) {
         let mut last = self.0.lock();
         last.count += 1;
@@ -107,12 +107,12 @@ pub(crate) struct StallDetector {
 }
 
 impl StallDetector {
-    pub(crate) fn new(progress: &Progress, timeout: Duration, now: Instant) -> StallDetector {
+    pub(crate) fn new(progress: &WriteProgress, timeout: Duration, now: Instant) -> StallDetector {
         StallDetector { seen_steps: progress.last_step().count, since: now, timeout }
     }
 
     /// Fails if there was no progress for too long.
-    pub(crate) fn check(&mut self, progress: &Progress, dir: &Path, now: Instant) -> Result<(), Fault> {
+    pub(crate) fn check(&mut self, progress: &WriteProgress, dir: &Path, now: Instant) -> Result<(), Fault> {
         let LastStep { count, name: step } = progress.last_step();
         if count != self.seen_steps {
             self.seen_steps = count;
@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn a_slow_write_is_not_taken_for_one_that_hangs() {
-        let progress = Progress::default();
+        let progress = WriteProgress::default();
         let started = Instant::now();
         let timeout = Duration::from_secs(10);
         let mut stall = StallDetector::new(&progress, timeout, started);

@@ -9,7 +9,7 @@ pub(crate) mod metrics;
 mod sheet;
 pub(crate) mod view;
 
-use crate::inner::Memory;
+use crate::inner::MemoryState;
 use crate::miss::{Attempt, Miss, OnMiss, OnMissGuard, retry_blocking};
 use crate::{Applied, State};
 use host::fault::Fault;
@@ -23,7 +23,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 /// No entry is applied while a reader exists, so use one for a short query only. A thread that holds a reader
 /// must not take a second one, start a dry run, or write a checkpoint or snapshot, because that may deadlock.
 pub struct Reader<'a> {
-    memory: RwLockReadGuard<'a, Memory>,
+    memory: RwLockReadGuard<'a, MemoryState>,
     _on_miss: OnMissGuard,
 }
 

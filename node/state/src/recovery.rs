@@ -26,9 +26,9 @@ use std::sync::Arc;
 use watchdog::RecoveryError;
 
 /// The number of quarantined generations that are kept.
-const MAX_QUARANTINED: usize = 4;
+const MAX_QUARANTINED_GENERATIONS: usize = 4;
 /// The end of the recovery note for a rebuild.
-const REBUILT: &str = "rebuilt from the newest snapshot and the log";
+const REBUILT_NOTE: &str = "rebuilt from the newest snapshot and the log";
 
 /// A state on disk, and the same state in memory.
 pub(crate) struct Generation {
@@ -47,7 +47,7 @@ impl Generation {
         on_progress: &mut dyn FnMut(),
     ) -> Result<Generation, Fault> {
         let disk = Arc::new(CheckpointReader::latest(store.clone(), poison.clone()).with_cache(settings));
-        let ledger = load::lazily(&disk, settings, on_progress)?;
+        let ledger = load::load_lazily(&disk, settings, on_progress)?;
         if ledger.digest != manifest.applied.digest {
             let index = manifest.applied.index();
             return Err(store.corrupt(format!("its ledger does not have the digest of index {index}")));
@@ -56,7 +56,7 @@ impl Generation {
     }
 
     /// Opens the keys of the indexes, or builds them.
-    pub(crate) fn with_keys(self, settings: &StateSettings) -> Result<Generation, Fault> {
+    pub(crate) fn open_or_build_keys(self, settings: &StateSettings) -> Result<Generation, Fault> {
         if !self.store.keys.load(&self.manifest)? {
             index_build::build(&self.store, &self.manifest, settings)?;
         }
@@ -82,23 +82,23 @@ pub(crate) fn open(
 ) -> Result<(Generation, Vec<Snapshot>), Fault> {
     create_folders(dir)?;
     let (snapshots, damaged) = snapshot::list(&dir.join("snap"), settings.cluster)?;
-    let current = read_current(dir)?;
+    let current = read_current_file(dir)?;
     // Without CURRENT, a generation may be unfinished. But the file may also be lost, so the generation is
     // quarantined.
-    let is_suspect = matches!(current, Current::None);
+    let is_suspect = matches!(current, CurrentFile::None);
     let verified = match current {
-        Current::None => {
+        CurrentFile::None => {
             if !snapshots.is_empty() {
                 let sm = dir.join("sm");
-                notes.push(format!("{}/ is gone: {REBUILT}", sm.display()));
+                notes.push(format!("{}/ is gone: {REBUILT_NOTE}", sm.display()));
             }
             None
         }
-        Current::Damaged(what) => {
-            notes.push(format!("{} {what}: {REBUILT}", dir.join("sm").join("CURRENT").display()));
+        CurrentFile::Damaged(what) => {
+            notes.push(format!("{} {what}: {REBUILT_NOTE}", dir.join("sm").join("CURRENT").display()));
             None
         }
-        Current::Generation(number) => match watchdog::open(dir, number, settings, poison) {
+        CurrentFile::Generation(number) => match watchdog::open(dir, number, settings, poison) {
             Ok(verified) => Some(verified),
             Err(RecoveryError::Fault(fault)) => return Err(fault),
             Err(RecoveryError::Rebuild(reason)) => {
@@ -107,7 +107,7 @@ pub(crate) fn open(
                     return Err(fault);
                 }
                 let folder = generation_dir(dir, number);
-                notes.push(format!("{} is damaged ({reason}): {REBUILT}", folder.display()));
+                notes.push(format!("{} is damaged ({reason}): {REBUILT_NOTE}", folder.display()));
                 None
             }
         },
@@ -171,7 +171,7 @@ pub(crate) fn next_generation_number(dir: &Path) -> Result<u64, Fault> {
 }
 
 /// Builds a new generation from the parts of a state, or an empty one. It is durable, but not current yet.
-/// `older` is the store that it replaces. [`Generation::with_keys`] must follow.
+/// `older` is the store that it replaces. [`Generation::open_or_build_keys`] must follow.
 pub(crate) fn build_generation(
     dir: &Path,
     from: Option<(Applied, PartSource)>,
@@ -226,7 +226,7 @@ fn rebuild(
         let opened = snapshot::open(&snapshot.path, settings.cluster)?;
         content = Some((opened.head.applied, opened.source));
     }
-    let generation = build_generation(dir, content, None, settings, poison)?.with_keys(settings)?;
+    let generation = build_generation(dir, content, None, settings, poison)?.open_or_build_keys(settings)?;
     settings.steps.at("generation built");
     make_current(dir, generation.store.number)?;
     settings.steps.at("generation current");
@@ -234,7 +234,7 @@ fn rebuild(
 }
 
 /// The content of the file `CURRENT`.
-pub(crate) enum Current {
+pub(crate) enum CurrentFile {
     /// The file does not exist.
     None,
     /// The file is damaged in this way.
@@ -243,23 +243,23 @@ pub(crate) enum Current {
     Generation(u64),
 }
 
-pub(crate) fn read_current(dir: &Path) -> Result<Current, Fault> {
+pub(crate) fn read_current_file(dir: &Path) -> Result<CurrentFile, Fault> {
     let Some(bytes) = files::read(&dir.join("sm").join("CURRENT"))? else {
-        return Ok(Current::None);
+        return Ok(CurrentFile::None);
     };
     let text = String::from_utf8_lossy(&bytes);
     let Some((name, crc)) = text.strip_suffix('\n').and_then(|line| line.split_once(' ')) else {
-        return Ok(Current::Damaged("is not one line"));
+        return Ok(CurrentFile::Damaged("is not one line"));
     };
     let has_checksum = format!("{:08x}", crc32fast::hash(name.as_bytes())) == crc;
     let number = match generation_number(name) {
         Some(number) if has_checksum => number,
-        _ => return Ok(Current::Damaged("has a wrong checksum")),
+        _ => return Ok(CurrentFile::Damaged("has a wrong checksum")),
     };
     if !generation_dir(dir, number).is_dir() {
-        return Ok(Current::Damaged("names a generation that is gone"));
+        return Ok(CurrentFile::Damaged("names a generation that is gone"));
     }
-    Ok(Current::Generation(number))
+    Ok(CurrentFile::Generation(number))
 }
 
 fn generation_number(name: &str) -> Option<u64> {
@@ -294,7 +294,7 @@ fn remove_old_generations(dir: &Path, number: u64, is_suspect: bool) -> Result<(
         }
     }
     quarantined.sort();
-    let surplus = quarantined.len().saturating_sub(MAX_QUARANTINED);
+    let surplus = quarantined.len().saturating_sub(MAX_QUARANTINED_GENERATIONS);
     for (_, path) in quarantined.drain(..surplus) {
         tracing::warn!(path = %path.display(), "removing the oldest quarantined generation");
         std::fs::remove_dir_all(&path).map_err(|e| Fault::io("remove folder", &path, e))?;

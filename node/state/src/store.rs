@@ -32,7 +32,7 @@ use crate::files::{self, on_corruption, strip_checksum, with_checksum};
 use crate::repair::Repairs;
 use crate::store::keys::KeyStore;
 use crate::store::manifest::Manifest;
-use crate::store::parts::{END_NAME, PAGES_MAGIC, Page, Parts, Summary, file_name};
+use crate::store::parts::{PAGES_MAGIC, Page, Parts, Summary, TRAILER_NAME, file_name};
 use crate::{Applied, Steps};
 use host::fault::Fault;
 use host::{KvChange, KvStore, KvVisitor};
@@ -148,7 +148,7 @@ impl Store {
     pub(crate) fn adopt(&self, parts: &Parts, applied: &Applied, steps: &Steps) -> Result<Manifest, Fault> {
         let parts = parts.link_into(&self.dir, REBUILD_HINT)?;
         let manifest =
-            Manifest { applied: applied.clone(), digest: parts.digest(), file: parts.newest_file() };
+            Manifest { applied: applied.clone(), digest: parts.digest(), file: parts.newest_file_number() };
         let head = StoreHead { manifest, summary: parts.summary(), is_pages_only: true };
         self.commit(parts.pages().iter().map(page_row), head.row(), steps)?;
         self.set_current_parts(Arc::new(parts))?;
@@ -178,7 +178,7 @@ impl Store {
         while let Some(block) = reader.next_block()? {
             for (first_name, bytes) in block.records() {
                 let Some(bytes) = bytes else { continue };
-                if first_name == END_NAME {
+                if first_name == TRAILER_NAME {
                     head = Some(self.decode_checked::<StoreHead>(bytes, "the end of its pages")?);
                 } else {
                     rows.push(page_row(&Page::describe(first_name, bytes, number, block.offset_of(bytes))));
@@ -301,7 +301,7 @@ impl KvStore for SledStore {
 fn sled_fault(step: &'static str, dir: &Path, error: sled::Error) -> Fault {
     match error {
         sled::Error::Io(_) if host::has_unreadable_file(dir) => {
-            Fault::corrupt(dir.display(), files::UNREADABLE, REBUILD_HINT)
+            Fault::corrupt(dir.display(), files::UNREADABLE_MESSAGE, REBUILD_HINT)
         }
         sled::Error::Io(e) => Fault::io(step, dir, e),
         other => Fault::corrupt(dir.display(), format!("{step}: {other}"), REBUILD_HINT),

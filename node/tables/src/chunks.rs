@@ -36,7 +36,7 @@ pub const MAX_FETCHED_CHUNKS: usize = 1_024;
 
 /// A set of records in a chunk, with one bit for each.
 type RecordMask = u64;
-const ALL_RECORDS: RecordMask = RecordMask::MAX;
+const ALL_RECORDS_MASK: RecordMask = RecordMask::MAX;
 
 /// A list of records without gaps: `full_chunks` chunks of [`CHUNK_LEN`] records, followed by a shorter tail.
 ///
@@ -185,7 +185,7 @@ impl<T> Chunks<T> {
         &mut chunks[number % CHUNKS_PER_GROUP]
     }
 
-    fn marks(&mut self, number: usize) -> &mut ChangeMarks {
+    fn change_marks_mut(&mut self, number: usize) -> &mut ChangeMarks {
         if number < self.full_chunks { &mut self.chunk_mut(number).marks } else { &mut self.tail_marks }
     }
 
@@ -208,7 +208,7 @@ impl<T> Chunks<T> {
         if number < self.full_chunks {
             self.dirty.insert(number);
         }
-        let is_first = self.marks(number).mark_changed(row_id % CHUNK_LEN);
+        let is_first = self.change_marks_mut(number).mark_changed(row_id % CHUNK_LEN);
         if is_first {
             self.changed.push(row_id);
         }
@@ -247,14 +247,15 @@ impl<T> Chunks<T> {
             if marks.dirty != 0 {
                 self.dirty.insert(number);
             }
-            *self.chunk_mut(number) = Chunk { resident: ALL_RECORDS, records, marks, ..Chunk::default() };
+            *self.chunk_mut(number) =
+                Chunk { resident: ALL_RECORDS_MASK, records, marks, ..Chunk::default() };
             self.resident_records += CHUNK_LEN;
         }
     }
 
     /// Estimates the size in memory. `heap_bytes` is the usual size of the lists inside one record.
     pub fn resident_bytes(&self, heap_bytes: usize) -> usize {
-        let records = self.resident_records + self.tail.len() + self.fetched_count() * CHUNK_LEN;
+        let records = self.resident_records + self.tail.len() + self.fetched_chunk_count() * CHUNK_LEN;
         let overhead = self.groups.len() * size_of::<Group<T>>()
             + self.resident_groups * CHUNKS_PER_GROUP * size_of::<Chunk<T>>();
         records * (size_of::<T>() + heap_bytes) + overhead
@@ -266,10 +267,10 @@ impl<T: Clone> Chunks<T> {
     pub fn begin_entry(&mut self) {
         let mut changed = core::mem::take(&mut self.changed);
         for row_id in changed.drain(..) {
-            self.marks(row_id / CHUNK_LEN).changed = 0;
+            self.change_marks_mut(row_id / CHUNK_LEN).changed = 0;
         }
         self.changed = changed;
-        if self.fetched_count() > MAX_FETCHED_CHUNKS {
+        if self.fetched_chunk_count() > MAX_FETCHED_CHUNKS {
             self.trim_fetched();
         }
     }
@@ -298,7 +299,7 @@ impl<T: Clone> Chunks<T> {
                 self.save_for_image(number);
                 self.dirty.remove(number);
             }
-            self.set_resident(full_chunks, ALL_RECORDS);
+            self.set_resident(full_chunks, ALL_RECORDS_MASK);
             self.trim_fetched();
             for number in (full_chunks..self.full_chunks).rev() {
                 let chunk = core::mem::take(self.chunk_mut(number));

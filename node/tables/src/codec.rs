@@ -62,14 +62,14 @@ impl core::error::Error for DecodeError {}
 
 /// Appends a value without a version byte, unless it needs the extended encoding.
 pub fn append<T: Serialize>(value: &T, out: &mut Vec<u8>) {
-    if !append_plain(value, out) {
+    if !try_append_bincode(value, out) {
         out.push(EXTENDED_VERSION);
         extended::append(value, out);
     }
 }
 
 /// Appends a value as bincode. Returns false, and appends nothing, if a `later` field is set.
-fn append_plain<T: Serialize>(value: &T, out: &mut Vec<u8>) -> bool {
+fn try_append_bincode<T: Serialize>(value: &T, out: &mut Vec<u8>) -> bool {
     let start = out.len();
     let is_encoded =
         bincode::serde::encode_into_writer(value, VecWriter(out), bincode::config::legacy()).is_ok();
@@ -174,7 +174,7 @@ pub mod later {
     /// The value of a later field that is set.
     #[derive(Deserialize)]
     #[serde(rename = "later")]
-    struct Later<T>(T);
+    struct LaterField<T>(T);
 
     /// Writes the field. If it is set, bincode fails, and the caller falls back to the extended encoding.
     ///
@@ -187,7 +187,7 @@ pub mod later {
         match value {
             _ if serializer.is_human_readable() => value.serialize(serializer),
             None => serializer.serialize_unit(),
-            Some(_) => Err(S::Error::custom(extended::LATER_TYPE_NAME)),
+            Some(_) => Err(S::Error::custom(extended::LATER_FIELD_TYPE_NAME)),
         }
     }
 
@@ -201,7 +201,7 @@ pub mod later {
         if !deserializer.is_human_readable() {
             return Ok(None);
         }
-        Ok(Option::deserialize(deserializer)?.map(|Later(value)| value))
+        Ok(Option::deserialize(deserializer)?.map(|LaterField(value)| value))
     }
 }
 
@@ -277,7 +277,7 @@ pub(crate) fn append_all<'a, T: Serialize + 'a>(
 ) {
     let start = out.len();
     out.push(VERSION);
-    if !records.clone().all(|record| append_plain(record, out)) {
+    if !records.clone().all(|record| try_append_bincode(record, out)) {
         out.truncate(start);
         out.push(EXTENDED_VERSION);
         for record in records {
@@ -287,7 +287,7 @@ pub(crate) fn append_all<'a, T: Serialize + 'a>(
 }
 
 /// Decodes the first `count` records written by [`append_all`]. The input may have at most `max_records`.
-pub(crate) fn decode_first<T: DeserializeOwned>(
+pub(crate) fn decode_first_records<T: DeserializeOwned>(
     bytes: &[u8],
     count: usize,
     max_records: usize,

@@ -174,13 +174,13 @@ impl<K: Copy + Ord + Serialize + DeserializeOwned, R: Clone + DeserializeOwned> 
         };
         let batches = (0..).map_while(move |doublings| {
             let batch: Vec<K> = keys.by_ref().take(FIRST_BATCH_LEN << doublings).collect();
-            (!batch.is_empty()).then(|| self.get_all(batch))
+            (!batch.is_empty()).then(|| self.get_many(batch))
         });
         batches.flatten()
     }
 
     /// The records with these keys. The stored ones are read in parallel.
-    fn get_all(&self, keys: Vec<K>) -> Vec<(K, R)> {
+    fn get_many(&self, keys: Vec<K>) -> Vec<(K, R)> {
         let is_evicted = |key: &K| self.resident.get(*key).is_none() && !self.removed.contains(key);
         let stored = self.storage_if_evicted().map(|TableStorage { storage, table }| {
             let evicted = keys.iter().copied().filter(is_evicted);

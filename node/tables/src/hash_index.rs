@@ -16,14 +16,14 @@ pub type PrefetchVec<T> = SmallVec<T, PREFETCH_WIDTH>;
 /// rehashed.
 const DEFAULT_SHARDS: usize = 64;
 /// A shard up to this capacity is never shrunk.
-const MIN_SHRUNK_CAPACITY: usize = 256;
+const SHRINK_ABOVE_CAPACITY: usize = 256;
 /// A shard is shrunk if it uses less than its capacity divided by this.
 const SPARSE_RATIO: usize = 8;
 /// The multiplier of Fibonacci hashing, which spreads 32 bits over all 64.
 const FIBONACCI_MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// A key of an index.
-pub trait Sharded: Hash {
+pub trait ShardedKey: Hash {
     /// The number that chooses its shard.
     fn shard(&self, hash: u64) -> u64 {
         hash
@@ -91,7 +91,7 @@ impl HashIndex {
     }
 
     /// The shard of a key, and an entry for this row id.
-    fn entry(&self, key: impl Sharded, row_id: usize) -> (usize, Entry) {
+    fn shard_and_entry(&self, key: impl ShardedKey, row_id: usize) -> (usize, Entry) {
         let hash = self.hasher.hash_one(&key);
         let hash_half = ((hash >> 32) as u32).to_le_bytes();
         let shard = key.shard(hash) as usize & (self.shards.len() - 1);
@@ -99,16 +99,16 @@ impl HashIndex {
     }
 
     /// The row id of this key. `has_key` tells if the record with a row id has the key.
-    pub fn find(&self, key: impl Sharded, has_key: impl Fn(usize) -> bool) -> Option<usize> {
-        let (shard, entry) = self.entry(key, 0);
+    pub fn find(&self, key: impl ShardedKey, has_key: impl Fn(usize) -> bool) -> Option<usize> {
+        let (shard, entry) = self.shard_and_entry(key, 0);
         let has_key = |found: &Entry| found.hash == entry.hash && has_key(found.row_id.get());
         self.shards[shard].find(entry.bucket_hash(), has_key).map(|found| found.row_id.get())
     }
 
     /// The probable row ids of these keys: only hashes are compared. All keys are hashed first, so that the
     /// processor can overlap the cache misses of the look-ups.
-    pub fn probe(&self, keys: impl Iterator<Item = impl Sharded>) -> PrefetchVec<Option<usize>> {
-        let entries: PrefetchVec<(usize, Entry)> = keys.map(|key| self.entry(key, 0)).collect();
+    pub fn probe(&self, keys: impl Iterator<Item = impl ShardedKey>) -> PrefetchVec<Option<usize>> {
+        let entries: PrefetchVec<(usize, Entry)> = keys.map(|key| self.shard_and_entry(key, 0)).collect();
         let find = |(shard, entry): &(usize, Entry)| {
             let found = self.shards[*shard].find(entry.bucket_hash(), |found| found.hash == entry.hash);
             found.map(|found| found.row_id.get())
@@ -117,8 +117,8 @@ impl HashIndex {
     }
 
     /// Adds a key, which must be new.
-    pub fn insert(&mut self, key: impl Sharded, row_id: usize) {
-        let (shard, entry) = self.entry(key, row_id);
+    pub fn insert(&mut self, key: impl ShardedKey, row_id: usize) {
+        let (shard, entry) = self.shard_and_entry(key, row_id);
         if self.shards[shard].len() == self.shards[shard].capacity() {
             self.resize(shard, |full| full.reserve(1, Entry::bucket_hash));
         }
@@ -127,8 +127,8 @@ impl HashIndex {
     }
 
     /// Removes a key with its row id.
-    pub fn remove(&mut self, key: impl Sharded, row_id: usize) {
-        let (shard, entry) = self.entry(key, row_id);
+    pub fn remove(&mut self, key: impl ShardedKey, row_id: usize) {
+        let (shard, entry) = self.shard_and_entry(key, row_id);
         let found = self.shards[shard].find_entry(entry.bucket_hash(), |found| found.row_id.get() == row_id);
         found.expect("every new record is in the index").remove();
         self.len -= 1;
@@ -153,7 +153,7 @@ impl HashIndex {
     fn shrink(&mut self, shard: usize) {
         let len = self.shards[shard].len();
         let capacity = self.shards[shard].capacity();
-        if capacity > MIN_SHRUNK_CAPACITY && len < capacity / SPARSE_RATIO {
+        if capacity > SHRINK_ABOVE_CAPACITY && len < capacity / SPARSE_RATIO {
             self.resize(shard, |sparse| sparse.shrink_to(2 * len, Entry::bucket_hash));
         }
     }
@@ -188,7 +188,7 @@ mod tests {
     #[derive(Hash)]
     struct Number(usize);
 
-    impl Sharded for Number {}
+    impl ShardedKey for Number {}
 
     #[test]
     fn the_memory_is_known_while_shards_grow_and_shrink() {

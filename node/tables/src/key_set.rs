@@ -20,7 +20,7 @@ use core::ops::{Bound, RangeBounds};
 /// The number of stored keys that a range reads at first. Most searches need only the first few.
 const FIRST_PAGE_LEN: usize = 4;
 /// The factor by which each further page of a range is longer.
-const PAGE_GROWTH: usize = 4;
+const PAGE_GROWTH_FACTOR: usize = 4;
 const MAX_PAGE_LEN: usize = 1_024;
 
 /// The smallest key after this one.
@@ -108,14 +108,14 @@ pub struct KeySet<K> {
     image_cursor: Option<K>,
     /// All stored keys before this one were removed, so a range need not read them.
     low_watermark: Option<K>,
-    storage: Option<SetStorage>,
+    storage: Option<KeySetStorage>,
     /// Set during a dry run.
     undo_log: Option<UndoLog<K>>,
 }
 
 /// The storage, and the number of a set there.
 #[derive(Clone)]
-struct SetStorage {
+struct KeySetStorage {
     storage: Arc<dyn Storage>,
     set: u8,
 }
@@ -161,15 +161,15 @@ pub fn checksum(keys: impl Iterator<Item = StoredKey>) -> u128 {
 impl<K: SortableKey> KeySet<K> {
     /// Adds a key.
     pub fn add(&mut self, key: K) {
-        self.change(key, true);
+        self.record_change(key, true);
     }
 
     /// Removes a key, if it is there.
     pub fn remove(&mut self, key: K) {
-        self.change(key, false);
+        self.record_change(key, false);
     }
 
-    fn change(&mut self, key: K, is_present: bool) {
+    fn record_change(&mut self, key: K, is_present: bool) {
         // A tombstone is needed only if storage may have the key.
         let old = if is_present || self.storage.is_some() {
             self.changed.insert(key, is_present)
@@ -196,7 +196,7 @@ impl<K: SortableKey> KeySet<K> {
 
     /// The stored keys in this range, if there is a storage.
     fn stored_range(&self, range: &impl RangeBounds<K>) -> Option<StoredRange<'_, K>> {
-        let SetStorage { storage, set } = self.storage.as_ref()?;
+        let KeySetStorage { storage, set } = self.storage.as_ref()?;
         let stored = |key: &K| stored_key(*set, *key);
         let mut from = match range.start_bound() {
             Bound::Included(key) => stored(key),
@@ -274,7 +274,7 @@ impl<K: SortableKey> StoredRange<'_, K> {
                     Some(last) if page.len() >= self.page_len => successor(*last),
                     _ => self.until,
                 };
-                self.page_len = MAX_PAGE_LEN.min(PAGE_GROWTH * self.page_len);
+                self.page_len = MAX_PAGE_LEN.min(PAGE_GROWTH_FACTOR * self.page_len);
                 self.page = page.into_iter();
             }
             self.next = self.page.next().map(decode_key);
@@ -302,7 +302,7 @@ impl<K: SortableKey> Collection for KeySet<K> {
     }
 
     fn attach_storage(&mut self, storage: &Arc<dyn Storage>, set: u8) {
-        self.storage = Some(SetStorage { storage: storage.clone(), set });
+        self.storage = Some(KeySetStorage { storage: storage.clone(), set });
     }
 
     fn begin_key_image(&mut self) {

@@ -45,7 +45,7 @@ pub use changes::ChangeHasher;
 pub use chunks::{CHUNK_LEN, Chunks, MAX_FETCHED_CHUNKS};
 pub use collection::{Collection, EVICTION_STEPS, Persistent, SecondaryIndex};
 pub use evictable_map::EvictableMap;
-pub use hash_index::{HashIndex, PREFETCH_WIDTH, PrefetchVec, Sharded};
+pub use hash_index::{HashIndex, PREFETCH_WIDTH, PrefetchVec, ShardedKey};
 pub use key_set::{KeyBuffer, KeySet, SortableKey, checksum, stored_key};
 pub use map::Map;
 pub use part::{Part, PartName};

@@ -12,7 +12,7 @@ mod tests;
 use super::changes::ChangeHasher;
 use super::chunks::{CHUNK_LEN, Chunks, MAX_FETCHED_CHUNKS};
 use super::collection::{Collection, Persistent};
-use super::hash_index::{HashIndex, Sharded};
+use super::hash_index::{HashIndex, ShardedKey};
 use super::key_set::KeyBuffer;
 use super::part::Part;
 use super::record_no::{MAX_RECORDS, RecordNo, row_id_from_bytes, row_id_to_bytes};
@@ -49,7 +49,7 @@ impl<A: Key, B: Key, C: Key, D: Key, E: Key> Key for (A, B, C, D, E) {
     const HEAP_BYTES: usize = A::HEAP_BYTES + B::HEAP_BYTES + C::HEAP_BYTES + D::HEAP_BYTES + E::HEAP_BYTES;
 }
 
-impl<K: Key> Sharded for K {}
+impl<K: Key> ShardedKey for K {}
 
 /// The number of the newest fence keys that stay in memory although they are stored.
 const MAX_RESIDENT_FENCE_KEYS: usize = 1 << 16;
@@ -338,7 +338,7 @@ impl<K: Key, R> Table<K, R> {
     }
 
     /// Makes a new record findable by its key.
-    fn index_key(&mut self, number: RecordNo<R>, key: K) {
+    fn add_key_to_index(&mut self, number: RecordNo<R>, key: K) {
         if !K::ASCENDS {
             self.index.insert(key, number.row_id());
         } else if (number.row_id() + 1).is_multiple_of(CHUNK_LEN) {
@@ -350,7 +350,7 @@ impl<K: Key, R> Table<K, R> {
     pub fn add(&mut self, key: K, record: R) -> RecordNo<R> {
         let number = self.next_number();
         self.rows.push(Row { key, record });
-        self.index_key(number, key);
+        self.add_key_to_index(number, key);
         number
     }
 
@@ -473,7 +473,7 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
     }
 
     fn needs_trim(&self) -> bool {
-        self.rows.fetched_count() > MAX_FETCHED_CHUNKS
+        self.rows.fetched_chunk_count() > MAX_FETCHED_CHUNKS
     }
 
     fn drop_fetched(&mut self) {
@@ -570,7 +570,7 @@ where
         let old_len = self.len();
         let loaded = self.rows.load(name, value)?;
         for number in self.numbers().skip(old_len) {
-            self.index_key(number, self.key(number));
+            self.add_key_to_index(number, self.key(number));
         }
         Ok(loaded)
     }

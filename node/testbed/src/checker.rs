@@ -5,9 +5,9 @@ mod order;
 #[cfg(test)]
 mod tests;
 
-pub use order::{ReadTime, real_time};
+pub use order::{TimedRead, check_real_time_order};
 
-use crate::history::{Expect, Op};
+use crate::history::{ExpectedAnswer, Op};
 use client::v1::event::Kind;
 use client::v1::transaction::Call;
 use client::v1::{NodeStatus, Original, Transaction};
@@ -20,7 +20,7 @@ use std::time::{Duration, SystemTime};
 pub type Violations = Vec<String>;
 
 /// The idempotency key of a transaction. Each caller has its own request ids.
-type Identity = (Caller, RequestId);
+type IdempotencyKey = (Caller, RequestId);
 
 /// The log index and offset at which a transaction was decided.
 type Position = (u64, u32);
@@ -81,7 +81,7 @@ fn blocked_request(outcome: &Outcome) -> Option<RequestId> {
 
 /// Checks that entries come in log order and without duplicates, that ledger time never goes back,
 /// and that each decision names its own position.
-pub fn stream_in_order(name: &str, entries: &[Entry]) -> Violations {
+pub fn check_stream_in_order(name: &str, entries: &[Entry]) -> Violations {
     let mut violations = Violations::new();
     let mut last = 0;
     let mut time = SystemTime::UNIX_EPOCH;
@@ -114,7 +114,7 @@ pub fn stream_in_order(name: &str, entries: &[Entry]) -> Violations {
 }
 
 /// Checks that a node's log names no person.
-pub fn no_person_in_log(node: &str, log: &str, persons: &[&str]) -> Violations {
+pub fn check_no_person_in_log(node: &str, log: &str, persons: &[&str]) -> Violations {
     let lines = log.lines().filter(|line| persons.iter().any(|person| line.contains(person)));
     lines.map(|line| format!("{node} names a person in its log: {line}")).collect()
 }
@@ -127,7 +127,7 @@ pub struct NamedEntries<'a> {
 }
 
 /// Checks that two named streams have the same entries, from an index on that both have.
-pub fn streams_equal(ours: NamedEntries<'_>, theirs: NamedEntries<'_>, from: u64) -> Violations {
+pub fn check_streams_equal(ours: NamedEntries<'_>, theirs: NamedEntries<'_>, from: u64) -> Violations {
     let NamedEntries { name: our_name, entries: ours } = ours;
     let NamedEntries { name: their_name, entries: theirs } = theirs;
     let start = |entries: &[Entry]| entries.partition_point(|entry| entry.index < from);
@@ -179,19 +179,19 @@ fn first_seen_times(ops: &[Op]) -> BTreeMap<u64, Duration> {
 
 /// The decisions of a ledger, indexed for the comparison with a history.
 #[derive(Default)]
-struct Decisions<'a> {
+struct DecisionIndex<'a> {
     /// The decisions that the ledger records under their request id.
-    recorded: HashMap<Identity, &'a Decision>,
+    recorded: HashMap<IdempotencyKey, &'a Decision>,
     /// Refusals that the ledger does not record under their request id, by their position.
     unrecorded: HashMap<Position, &'a Outcome>,
     /// Requests that were reversed before they arrived, with the position of the reversal.
-    blocked: HashMap<Identity, Position>,
+    blocked: HashMap<IdempotencyKey, Position>,
 }
 
-impl<'a> Decisions<'a> {
+impl<'a> DecisionIndex<'a> {
     /// Indexes the entries, and reports requests that were decided twice or after their reversal.
-    fn index(entries: &'a [Entry], violations: &mut Violations) -> Decisions<'a> {
-        let mut decisions = Decisions::default();
+    fn index(entries: &'a [Entry], violations: &mut Violations) -> DecisionIndex<'a> {
+        let mut decisions = DecisionIndex::default();
         for decision in entries.iter().flat_map(|entry| &entry.decisions) {
             let Decision { caller, outcome, .. } = decision;
             let Some(position) = position(outcome) else { continue };
@@ -218,7 +218,7 @@ impl<'a> Decisions<'a> {
 
     /// Returns true if the ledger has the `answer` that a client got. `recorded` is the outcome that the
     /// ledger has recorded for the client's transaction.
-    fn contains(&self, identity: &Identity, recorded: Option<&Outcome>, answer: &Outcome) -> bool {
+    fn contains(&self, identity: &IdempotencyKey, recorded: Option<&Outcome>, answer: &Outcome) -> bool {
         let position = position(answer);
         if is_reversed_before_arrival(answer) {
             return self.blocked.get(identity).copied() == position;
@@ -233,9 +233,9 @@ impl<'a> Decisions<'a> {
 
 /// Checks that every acknowledged transaction is in the ledger exactly once with the acknowledged
 /// outcome. A transaction that was reported as not done must not be there.
-pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
+pub fn check_acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
     let mut violations = Violations::new();
-    let decisions = Decisions::index(entries, &mut violations);
+    let decisions = DecisionIndex::index(entries, &mut violations);
     let known_since = first_seen_times(ops);
 
     for op in ops {
@@ -254,7 +254,8 @@ pub fn acknowledged_once(ops: &[Op], entries: &[Entry]) -> Violations {
 
         let Some((index, _)) = recorded.and_then(position) else { continue };
         let was_not_done = op.attempts.iter().any(|attempt| attempt.reply.is_err());
-        if was_not_done && op.expect != Expect::Reused && !has_possible_cause(op, index, &known_since) {
+        if was_not_done && op.expect != ExpectedAnswer::Reused && !has_possible_cause(op, index, &known_since)
+        {
             violations
                 .push(format!("{} was reported as not done, and is in the ledger at {index}", op.request));
         }
@@ -271,8 +272,8 @@ fn has_possible_cause(op: &Op, index: u64, known_since: &BTreeMap<u64, Duration>
 }
 
 /// Checks that every decision was requested by a client, except those of the cluster itself.
-pub fn only_client_requests(ops: &[Op], entries: &[Entry]) -> Violations {
-    let mut sent: HashMap<Identity, Vec<&Transaction>> = HashMap::new();
+pub fn check_only_client_requests(ops: &[Op], entries: &[Entry]) -> Violations {
+    let mut sent: HashMap<IdempotencyKey, Vec<&Transaction>> = HashMap::new();
     for op in ops {
         sent.entry((op.caller.clone(), op.request)).or_default().push(&op.transaction);
     }
@@ -304,13 +305,13 @@ fn is_internal(decision: &Decision) -> bool {
 }
 
 /// Checks that every outcome is known.
-pub fn all_outcomes_known(ops: &[Op]) -> Violations {
+pub fn check_all_outcomes_known(ops: &[Op]) -> Violations {
     let unknown = ops.iter().filter(|op| op.is_unknown());
     unknown.map(|op| format!("the outcome of {} is still unknown", op.request)).collect()
 }
 
 /// Checks that every answer is of the expected kind.
-pub fn outcomes_as_expected(ops: &[Op]) -> Violations {
+pub fn check_outcomes_as_expected(ops: &[Op]) -> Violations {
     let mut violations = Violations::new();
     for op in ops {
         for attempt in &op.attempts {
@@ -324,11 +325,12 @@ pub fn outcomes_as_expected(ops: &[Op]) -> Violations {
                 }
             };
             let is_expected = match (op.expect, reason) {
-                (Expect::Done | Expect::Either(_), None) => true,
-                (Expect::Refused(wanted), Some(reason)) => reason == wanted,
-                (Expect::Either(reasons), Some(reason)) => reasons.contains(&reason),
-                (Expect::Reused, Some(reason)) => reason == Reason::RequestReused,
-                (Expect::Done, Some(_)) | (Expect::Refused(_) | Expect::Reused, None) => false,
+                (ExpectedAnswer::Done | ExpectedAnswer::Either(_), None) => true,
+                (ExpectedAnswer::Refused(wanted), Some(reason)) => reason == wanted,
+                (ExpectedAnswer::Either(reasons), Some(reason)) => reasons.contains(&reason),
+                (ExpectedAnswer::Reused, Some(reason)) => reason == Reason::RequestReused,
+                (ExpectedAnswer::Done, Some(_))
+                | (ExpectedAnswer::Refused(_) | ExpectedAnswer::Reused, None) => false,
             };
             if !is_expected {
                 let request = op.request;
@@ -343,7 +345,7 @@ pub fn outcomes_as_expected(ops: &[Op]) -> Violations {
 }
 
 /// Checks that the nodes are at one index and hold the same state.
-pub fn digests_equal(nodes: &[NodeStatus]) -> Violations {
+pub fn check_digests_equal(nodes: &[NodeStatus]) -> Violations {
     let mut violations = Violations::new();
     let mut first_at_index: BTreeMap<u64, &NodeStatus> = BTreeMap::new();
     for node in nodes {
@@ -371,7 +373,7 @@ pub fn digests_equal(nodes: &[NodeStatus]) -> Violations {
 /// Checks that the workload did something after `after_index`: at least so many transactions of
 /// clients were decided, and each kind of event happened. The setup of the test and the nodes' own
 /// transactions do not count.
-pub fn not_vacuous(
+pub fn check_workload_progress(
     entries: &[Entry],
     after_index: u64,
     min_transactions: usize,

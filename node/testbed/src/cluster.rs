@@ -137,15 +137,15 @@ impl Cluster {
     pub async fn start_all(&mut self) -> Result<(), Error> {
         let node_indexes = 0..self.nodes.len();
         for node_index in node_indexes.clone() {
-            self.spawn(node_index).map_err(|exit| self.not_started(node_index, exit))?;
+            self.spawn(node_index).map_err(|exit| self.not_started_error(node_index, exit))?;
         }
         for node_index in node_indexes {
-            self.ready(node_index).await.map_err(|exit| self.not_started(node_index, exit))?;
+            self.ready(node_index).await.map_err(|exit| self.not_started_error(node_index, exit))?;
         }
         Ok(())
     }
 
-    fn not_started(&self, node_index: usize, exit: Exit) -> Error {
+    fn not_started_error(&self, node_index: usize, exit: Exit) -> Error {
         Error::NotStarted { node: self.nodes[node_index].id, exit }
     }
 

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 /// The answer that a call must get.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Expect {
+pub enum ExpectedAnswer {
     Done,
     /// Refused for this reason.
     Refused(Reason),
@@ -38,14 +38,14 @@ pub struct Op {
     pub caller: Caller,
     pub request: RequestId,
     pub transaction: v1::Transaction,
-    pub expect: Expect,
+    pub expect: ExpectedAnswer,
     /// In the order in which they returned.
     pub attempts: Vec<Attempt>,
 }
 
 impl Op {
     /// A transaction before it is first sent. Its request id and its caller must be well-formed.
-    pub fn new(transaction: v1::Transaction, expect: Expect) -> Op {
+    pub fn new(transaction: v1::Transaction, expect: ExpectedAnswer) -> Op {
         let request =
             transaction.request_id.parse().expect("a recorded transaction has a well-formed request id");
         let caller = Caller::from_proto(transaction.caller.clone())
@@ -115,7 +115,7 @@ impl History {
     }
 
     /// Turns a request into a transaction whose request id carries the cluster's time.
-    pub(crate) fn with_id(&self, request: workload::Request) -> v1::Transaction {
+    pub(crate) fn timestamped_transaction(&self, request: workload::Request) -> v1::Transaction {
         if self.clock_lag.is_zero() {
             return workload::transaction(request);
         }
@@ -123,14 +123,14 @@ impl History {
     }
 
     /// Records a transaction before it is first sent.
-    pub fn begin(&self, transaction: v1::Transaction, expect: Expect) -> OpId {
+    pub fn begin(&self, transaction: v1::Transaction, expect: ExpectedAnswer) -> OpId {
         let mut ops = self.ops.lock();
         ops.push(Op::new(transaction, expect));
         OpId(ops.len() - 1)
     }
 
     /// A recorded transaction, ready to be sent.
-    fn prepared(&self, op: OpId) -> Prepared {
+    fn prepared_transaction(&self, op: OpId) -> Prepared {
         Prepared::new(&self.ops.lock()[op.0].transaction).expect("`Op::new` has parsed the request id")
     }
 
@@ -149,7 +149,7 @@ impl History {
         F: FnOnce(Prepared) -> Fut,
         Fut: Future<Output = Result<Outcome, Error>>,
     {
-        let prepared = self.prepared(op);
+        let prepared = self.prepared_transaction(op);
         let invoked = self.started.elapsed();
         let reply = send(prepared).await;
         self.record_reply(op, invoked, &reply);
@@ -174,7 +174,8 @@ impl History {
                 return Err(StepError::Timeout { what: "an outcome to be known", limit: RESOLVE_TIMEOUT });
             }
             for chunk in unresolved.chunks(BATCH_MAX) {
-                let batch: Vec<Prepared> = chunk.iter().map(|number| self.prepared(ops[*number])).collect();
+                let batch: Vec<Prepared> =
+                    chunk.iter().map(|number| self.prepared_transaction(ops[*number])).collect();
                 let invoked = self.started.elapsed();
                 for (number, reply) in chunk.iter().zip(client.submit_batch(&batch).await) {
                     self.record_reply(ops[*number], invoked, &reply);

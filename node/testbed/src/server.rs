@@ -39,7 +39,7 @@ pub fn command(program: impl AsRef<OsStr>) -> Command {
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("GONGJI_")) {
         command.env_remove(name);
     }
-    command.env("GONGJI_LANG", "en").env(program::IN_MEMORY_VARIABLE, "yes");
+    command.env("GONGJI_LANG", "en").env(program::ALLOW_IN_MEMORY_ENV_VAR, "yes");
     command
 }
 

@@ -1,6 +1,6 @@
 //! Creates the fixture in a cluster: open areas, their institutions, and families with quotas.
 
-use crate::history::{Expect, History, OpId};
+use crate::history::{ExpectedAnswer, History, OpId};
 use crate::{Error, poll};
 use client::{BATCH_MAX, Client, Outcome, Reason};
 use std::sync::Arc;
@@ -31,10 +31,15 @@ pub async fn submit(
     let mut outcomes = Vec::with_capacity(requests.len());
     for chunk in requests.chunks(BATCH_MAX) {
         let history = history.cloned().unwrap_or_default();
-        let expect =
-            if allowed_refusals.is_empty() { Expect::Done } else { Expect::Either(allowed_refusals) };
-        let ops: Vec<OpId> =
-            chunk.iter().map(|request| history.begin(history.with_id(request.clone()), expect)).collect();
+        let expect = if allowed_refusals.is_empty() {
+            ExpectedAnswer::Done
+        } else {
+            ExpectedAnswer::Either(allowed_refusals)
+        };
+        let ops: Vec<OpId> = chunk
+            .iter()
+            .map(|request| history.begin(history.timestamped_transaction(request.clone()), expect))
+            .collect();
         outcomes.extend(history.resolve(client, &ops).await?);
     }
     let is_allowed = |outcome: &Outcome| match outcome {

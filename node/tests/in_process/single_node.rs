@@ -33,7 +33,7 @@ pub fn settings(node: u64, data_dir: &Path) -> Settings {
         state: StateSettings::default(),
         clock: Clock::default(),
         tick_interval: node::server::TICK_INTERVAL,
-        expected: node::offline::data_dir::Expected::New,
+        expected: node::offline::data_dir::ExpectedDirState::New,
         moved: Vec::new(),
         keyring: None,
         seals_from: None,

@@ -70,7 +70,7 @@ pub fn malformed_to_proto(request_id: String, error: BadField) -> pb::Result {
 }
 
 /// The result of a transaction in a batch that was not decided in time, or whose outcome is unknown.
-pub fn unknown_to_proto(request: RequestId, reason: pb::Reason) -> pb::Result {
+pub fn unknown_outcome_to_proto(request: RequestId, reason: pb::Reason) -> pb::Result {
     pb::Result {
         request_id: format_request_id(request),
         outcome: pb::Outcome::Unknown as i32,

@@ -13,7 +13,7 @@ use super::convert::{Read, Write, conversions, list, optional_conversions};
 use super::enums::read_insurance_status;
 use super::invoice::HasInvoice;
 use super::text;
-use super::{BadField, required};
+use super::{BadField, required_field};
 use ledger::command::{
     Credential, CredentialKind, CreditKind, DirectLimits, Enrolment, Expiry, ExportTable, InsuranceStatus,
     Party, Spend, Tariff,
@@ -33,9 +33,9 @@ const MAX_FINGERPRINTS: usize = 16;
 // `transaction_types` converts the types whose messages have the same fields. The remaining types follow
 // here.
 conversions! {
-    SetCalendar { year by year, holidays, workdays }
+    SetCalendar { year by read_year, holidays, workdays }
     SetInsuranceStatus { person, status by read_settable_status }
-    ActivateRules { level by level }
+    ActivateRules { level by read_rule_level }
     SetDirectLimits { relation, limits by limits_or_none }
     BookCredit { person, amount, kind by credit_kind_or_default, reference, period }
     Credential { kind, holder }
@@ -44,11 +44,11 @@ conversions! {
 
 optional_conversions! { Credential: pb::Credential; Enrolment: pb::Enrolment; }
 
-fn year(number: &u32) -> Result<u16, BadField> {
+fn read_year(number: &u32) -> Result<u16, BadField> {
     Ok(text::parse_year(*number)?)
 }
 
-fn level(number: &u32) -> Result<u16, BadField> {
+fn read_rule_level(number: &u32) -> Result<u16, BadField> {
     Ok(text::parse_rule_level(*number)?)
 }
 
@@ -144,7 +144,7 @@ impl Read<Vec<String>> for Vec<Day> {
 
 impl Read<Option<pb::Party>> for Party {
     fn read(party: &Option<pb::Party>) -> Result<Party, BadField> {
-        match required("", &required("", party)?.who)? {
+        match required_field("", &required_field("", party)?.who)? {
             Who::Person(id) => Person::read(id).map(Party::Person).map_err(|error| error.within("person")),
             Who::Institution(code) => {
                 Institution::read(code).map(Party::Institution).map_err(|error| error.within("institution"))
@@ -252,9 +252,9 @@ impl Read<pb::SetTariff> for SetTariff {
         Ok(SetTariff {
             area: read_field("area", &message.area)?,
             premium: read_field("premium", &message.premium)?,
-            year: year(&message.year).map_err(|error| error.within("year"))?,
+            year: read_year(&message.year).map_err(|error| error.within("year"))?,
             effective: read_field("effective", &message.effective)?,
-            tariff: match required("tariff", &message.tariff)? {
+            tariff: match required_field("tariff", &message.tariff)? {
                 set_tariff::Tariff::NotOffered(_) => Tariff::NotOffered,
                 set_tariff::Tariff::AnyAmount(_) => Tariff::AnyAmount,
                 set_tariff::Tariff::Exactly(amount) => Tariff::Exactly(read_field("exactly", amount)?),
@@ -345,7 +345,7 @@ impl Read<pb::PayPremium> for PayPremium {
         Ok(PayPremium {
             beneficiary: read_field("beneficiary", &message.beneficiary)?,
             premium: read_field("premium", &message.premium)?,
-            year: year(&message.year).map_err(|error| error.within("year"))?,
+            year: read_year(&message.year).map_err(|error| error.within("year"))?,
             amount: read_field("amount", &message.amount)?,
             use_own_account: message.use_own_account.unwrap_or(true),
             all_or_nothing: message.all_or_nothing,
@@ -385,7 +385,11 @@ impl Read<pb::ReviseBill> for ReviseBill {
             amount: read_field("amount", &message.amount)?,
             exact: message.exact,
             premium: is_premium.then(|| read_field("premium", &message.premium)).transpose()?,
-            year: if is_premium { year(&message.year).map_err(|error| error.within("year"))? } else { 0 },
+            year: if is_premium {
+                read_year(&message.year).map_err(|error| error.within("year"))?
+            } else {
+                0
+            },
             med_type: has_med_type.then(|| read_field("med_type", &message.med_type)).transpose()?,
             reference: read_field("reference", &message.reference)?,
             total: read_field("total", &message.total)?,

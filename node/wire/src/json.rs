@@ -64,7 +64,7 @@ impl JsonCodec {
     /// # Errors
     /// The field and its problem.
     pub fn read<M: Message + Default>(&self, text: &str) -> Result<M, Malformed> {
-        self.read_dynamic(text, Lists::Unlimited)?
+        self.read_dynamic(text, ListLimiting::Unlimited)?
             .transcode_to()
             .map_err(|error| Malformed { field: String::new(), problem: error.to_string() })
     }
@@ -74,10 +74,10 @@ impl JsonCodec {
     /// # Errors
     /// The field and its problem.
     pub fn read_request(&self, text: &str) -> Result<DynamicMessage, Malformed> {
-        self.read_dynamic(text, Lists::Limited)
+        self.read_dynamic(text, ListLimiting::Limited)
     }
 
-    fn read_dynamic(&self, text: &str, lists: Lists) -> Result<DynamicMessage, Malformed> {
+    fn read_dynamic(&self, text: &str, lists: ListLimiting) -> Result<DynamicMessage, Malformed> {
         if let Some(malformed) = validate(text, lists) {
             return Err(malformed);
         }
@@ -86,8 +86,8 @@ impl JsonCodec {
         let tracked = serde_path_to_error::Deserializer::new(&mut json, &mut track);
         let options = DeserializeOptions::new().deny_unknown_fields(true);
         let dynamic = DynamicMessage::deserialize_with_options(self.descriptor.clone(), tracked, &options)
-            .map_err(|error| self.malformed(&track.path().to_string(), &error))?;
-        json.end().map_err(|error| self.malformed("", &error))?;
+            .map_err(|error| self.describe_parse_error(&track.path().to_string(), &error))?;
+        json.end().map_err(|error| self.describe_parse_error("", &error))?;
         Ok(dynamic)
     }
 
@@ -110,7 +110,7 @@ impl JsonCodec {
     }
 
     /// Turns an error of the JSON parser into the path of a field and a problem that a person can act on.
-    fn malformed(&self, path: &str, error: &serde_json::Error) -> Malformed {
+    fn describe_parse_error(&self, path: &str, error: &serde_json::Error) -> Malformed {
         let text = error.to_string();
         // The input is a single line, so serde_json's line number would only confuse.
         let (text, column) = match text.rsplit_once(" at line ") {
@@ -123,7 +123,7 @@ impl JsonCodec {
         let mut problem = text.clone();
         // A text that ends too early has a path that ends in `?`.
         let mut field = path.trim_end_matches(['?', '.']).to_owned();
-        if let Some(name) = first_quoted(&text).filter(|_| text.starts_with("unrecognized field name")) {
+        if let Some(name) = first_quoted_word(&text).filter(|_| text.starts_with("unrecognized field name")) {
             // The path ends at the object with the unknown field, or at the field itself.
             if !field.ends_with(&name) {
                 field = if field.is_empty() { name.clone() } else { format!("{field}.{name}") };
@@ -131,13 +131,13 @@ impl JsonCodec {
             problem = "no such field".into();
             let parent = field.rsplit_once('.').map_or("", |(parent, _)| parent);
             let names =
-                self.message_at(parent).map(|descriptor| field_names(&descriptor)).unwrap_or_default();
+                self.message_type_at(parent).map(|descriptor| field_names(&descriptor)).unwrap_or_default();
             if let Some(suggestion) = nearest(&name, names.iter().map(String::as_str)) {
                 problem = format!("no such field, did you mean {suggestion}?");
             }
         }
 
-        if let Some(explanation) = self.explain(&field, &text) {
+        if let Some(explanation) = self.explain_accepted_values(&field, &text) {
             problem = explanation;
         }
         if field.is_empty() {
@@ -150,12 +150,12 @@ impl JsonCodec {
     }
 
     /// Explains which values a field accepts, if the parser's error is about a wrong value or type.
-    fn explain(&self, path: &str, text: &str) -> Option<String> {
+    fn explain_accepted_values(&self, path: &str, text: &str) -> Option<String> {
         let (parent, name) = path.rsplit_once('.').unwrap_or(("", path));
         let name = name.split('[').next().unwrap_or(name);
-        let message_at = self.message_at(parent)?;
+        let message_at = self.message_type_at(parent)?;
         let field = message_at.get_field_by_name(name).or_else(|| message_at.get_field_by_json_name(name))?;
-        let given = first_quoted(text).unwrap_or_default();
+        let given = first_quoted_word(text).unwrap_or_default();
         Some(match field.kind() {
             Kind::Enum(kind) if text.starts_with("unrecognized enum value") => {
                 let names: Vec<String> = kind.values().map(|value| value.name().to_owned()).collect();
@@ -191,7 +191,7 @@ impl JsonCodec {
     }
 
     /// The type of the message at a path, in which an unknown field was found.
-    fn message_at(&self, path: &str) -> Option<MessageDescriptor> {
+    fn message_type_at(&self, path: &str) -> Option<MessageDescriptor> {
         let mut descriptor = self.descriptor.clone();
         for name in path.split('.').filter(|name| !name.is_empty()) {
             // `transactions[3]` is an element of `transactions`.
@@ -206,15 +206,15 @@ impl JsonCodec {
 
 /// Whether the lists of a message are limited as in [`proto::counted`].
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Lists {
+enum ListLimiting {
     Limited,
     Unlimited,
 }
 
 /// Finds the first field that appears twice in its object. JSON allows this, and most readers
 /// silently use the last one. If lists are limited, it also finds the first list that is too long.
-fn validate(text: &str, lists: Lists) -> Option<Malformed> {
-    let limit_lists = lists == Lists::Limited;
+fn validate(text: &str, lists: ListLimiting) -> Option<Malformed> {
+    let limit_lists = lists == ListLimiting::Limited;
     let mut path = Vec::new();
     let mut problem = None;
     let fields = Validator { path: &mut path, problem: &mut problem, limit_lists };
@@ -313,13 +313,13 @@ fn field_names(descriptor: &MessageDescriptor) -> Vec<String> {
 pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     // No name is similar to a longer text, and comparing megabytes would block a thread of the node for
     // seconds.
-    const MAX_GIVEN_BYTES: usize = 256;
+    const MAX_MISSPELT_NAME_BYTES: usize = 256;
     // The Jaro-Winkler similarity above which a name is suggested.
     const MIN_SIMILARITY: f64 = 0.8;
     // A match of the last part of a name loses against an equal match of a whole name.
-    const LAST_PART_WEIGHT: f64 = 0.99;
+    const LAST_SEGMENT_MATCH_WEIGHT: f64 = 0.99;
 
-    if given.len() > MAX_GIVEN_BYTES {
+    if given.len() > MAX_MISSPELT_NAME_BYTES {
         return None;
     }
     let last = |name: &str| name.rsplit('.').next().unwrap_or_default().to_owned();
@@ -331,7 +331,7 @@ pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Opt
             let of_last_part = if given.contains('.') {
                 0.0
             } else {
-                strsim::jaro_winkler(given, &last(name)) * LAST_PART_WEIGHT
+                strsim::jaro_winkler(given, &last(name)) * LAST_SEGMENT_MATCH_WEIGHT
             };
             (of_full_name.max(of_last_part), name)
         })
@@ -341,7 +341,7 @@ pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Opt
 }
 
 /// The first quoted word in an error of the parser.
-fn first_quoted(text: &str) -> Option<String> {
+fn first_quoted_word(text: &str) -> Option<String> {
     let start = text.find(['\'', '"', '`'])?;
     let rest = &text[start + 1..];
     Some(rest[..rest.find(['\'', '"', '`'])?].to_owned())

@@ -116,12 +116,12 @@ impl From<BadField> for tonic::Status {
 }
 
 /// Adds the name of the field to a problem.
-fn in_field<T>(field: &str, value: Result<T, Problem>) -> Result<T, BadField> {
+fn with_field_name<T>(field: &str, value: Result<T, Problem>) -> Result<T, BadField> {
     value.map_err(|error| BadField::new(field, error))
 }
 
 /// Returns a required part of a message.
-fn required<'a, T>(field: &str, part: &'a Option<T>) -> Result<&'a T, BadField> {
+fn required_field<'a, T>(field: &str, part: &'a Option<T>) -> Result<&'a T, BadField> {
     part.as_ref().ok_or_else(|| BadField::new(field, "is missing"))
 }
 
@@ -133,11 +133,11 @@ pub fn transaction_from_proto(transaction: &pb::Transaction) -> Result<Transacti
         return Err(BadField::new("signature", format!("is longer than {MAX_SIGNATURE_BYTES} bytes")));
     }
     Ok(Transaction {
-        request: in_field("request_id", text::parse_request_id(&transaction.request_id))?,
+        request: with_field_name("request_id", text::parse_request_id(&transaction.request_id))?,
         caller: caller_from_proto(transaction.caller.as_ref())?,
         not_after: optional_stamp_from_proto("not_after", &transaction.not_after)?,
         signature: transaction.signature.to_vec(),
-        call: call_from_proto(required("call", &transaction.call)?)?,
+        call: call_from_proto(required_field("call", &transaction.call)?)?,
     })
 }
 
@@ -146,7 +146,7 @@ macro_rules! field_readers {
     ($($name:ident, $read:ident: $kind:ident;)*) => {$(
         #[doc = concat!("A `", stringify!($kind), "`, of a field.")]
         pub fn $name(field: &str, value: &str) -> Result<$kind, BadField> {
-            in_field(field, text::$read(value))
+            with_field_name(field, text::$read(value))
         }
     )*};
 }
@@ -172,7 +172,7 @@ field_readers! {
 
 /// Reads a year.
 pub fn year_from_proto(field: &str, year: u32) -> Result<u16, BadField> {
-    in_field(field, text::parse_year(year))
+    with_field_name(field, text::parse_year(year))
 }
 
 /// Reads a premium.
@@ -198,40 +198,46 @@ pub fn insurance_to_proto(
 
 /// Reads a province for a filter. An empty field means all provinces.
 pub fn optional_province_from_proto(field: &str, province: &str) -> Result<Option<Province>, BadField> {
-    if province.is_empty() { Ok(None) } else { in_field(field, text::parse_province(province)).map(Some) }
+    if province.is_empty() {
+        Ok(None)
+    } else {
+        with_field_name(field, text::parse_province(province)).map(Some)
+    }
 }
 
 /// Reads an institution's own reference for a payment.
 pub fn reference_from_proto(field: &str, reference: &str) -> Result<Reference, BadField> {
-    in_field(field, text::parse_reference(reference))?.ok_or_else(|| BadField::new(field, "is empty"))
+    with_field_name(field, text::parse_reference(reference))?.ok_or_else(|| BadField::new(field, "is empty"))
 }
 
 /// Reads a sender from an exported record.
 pub fn sender_from_proto(sender: &pb::Sender) -> Result<Sender, BadField> {
     Ok(Sender {
         name: reference_from_proto("name", &sender.name)?,
-        serial: in_field("serial", text::parse_reference(&sender.serial))?,
-        staff: in_field("staff", text::parse_reference(&sender.staff))?,
-        approver: in_field("approver", text::parse_reference(&sender.approver))?,
+        serial: with_field_name("serial", text::parse_reference(&sender.serial))?,
+        staff: with_field_name("staff", text::parse_reference(&sender.staff))?,
+        approver: with_field_name("approver", text::parse_reference(&sender.approver))?,
     })
 }
 
 /// Reads a cluster's id.
 pub fn cluster_from_proto(field: &str, cluster: &str) -> Result<[u8; 16], BadField> {
-    in_field(field, text::parse_uuid(cluster))
+    with_field_name(field, text::parse_uuid(cluster))
 }
 
 /// Reads the field `caller`.
 pub fn caller_from_proto(caller: Option<&pb::Caller>) -> Result<Caller, BadField> {
     let caller = caller.ok_or_else(|| BadField::new("caller", "is missing"))?;
-    Ok(match required("caller", &caller.who)? {
+    Ok(match required_field("caller", &caller.who)? {
         Who::National(pb::National {}) => Caller::National,
-        Who::Province(code) => Caller::Province(in_field("caller.province", text::parse_province(code))?),
-        Who::Agency(code) => Caller::Agency(in_field("caller.agency", text::parse_area(code))?),
-        Who::Institution(code) => {
-            Caller::Institution(in_field("caller.institution", text::parse_institution(code))?)
+        Who::Province(code) => {
+            Caller::Province(with_field_name("caller.province", text::parse_province(code))?)
         }
-        Who::Person(id) => Caller::Person(in_field("caller.person", text::parse_person(id))?),
+        Who::Agency(code) => Caller::Agency(with_field_name("caller.agency", text::parse_area(code))?),
+        Who::Institution(code) => {
+            Caller::Institution(with_field_name("caller.institution", text::parse_institution(code))?)
+        }
+        Who::Person(id) => Caller::Person(with_field_name("caller.person", text::parse_person(id))?),
         Who::Auditor(pb::Auditor {}) => Caller::Auditor,
         Who::Node(pb::Node {}) => Caller::Node,
     })
@@ -239,7 +245,7 @@ pub fn caller_from_proto(caller: Option<&pb::Caller>) -> Result<Caller, BadField
 
 /// Reads a time.
 pub fn stamp_from_proto(field: &str, stamp: &Timestamp) -> Result<Stamp, BadField> {
-    in_field(field, text::parse_stamp(stamp.seconds, stamp.nanos))
+    with_field_name(field, text::parse_stamp(stamp.seconds, stamp.nanos))
 }
 
 fn optional_stamp_from_proto(field: &str, stamp: &Option<Timestamp>) -> Result<Option<Stamp>, BadField> {

@@ -7,7 +7,7 @@ use super::text::{
     self, format_area, format_case, format_institution, format_payment, format_position, format_relation,
     format_signed_yuan,
 };
-use super::{BadField, in_field, required, stamp_from_proto, stamp_to_proto};
+use super::{BadField, required_field, stamp_from_proto, stamp_to_proto, with_field_name};
 use ledger::Month;
 use ledger::query::clearing::Obligation;
 use ledger::query::movements::{Movement, MovementKind};
@@ -56,17 +56,17 @@ pub fn movement_from_proto(movement: &pb::Movement) -> Result<Movement, BadField
     let line = u16::try_from(movement.line).map_err(|_| BadField::new("line", "is too large"))?;
     let is_negative = movement.amount.starts_with('-');
     let amount = movement.amount.strip_prefix('-').unwrap_or(&movement.amount);
-    let fen = in_field("amount", text::parse_yuan(amount))?.get() as i64; // below 2^63
+    let fen = with_field_name("amount", text::parse_yuan(amount))?.get() as i64; // below 2^63
     Ok(Movement {
-        file: in_field("file", movement.file.as_deref().map(text::parse_file_number).transpose())?,
-        position: in_field("position", text::parse_position(&movement.position))?,
+        file: with_field_name("file", movement.file.as_deref().map(text::parse_file_number).transpose())?,
+        position: with_field_name("position", text::parse_position(&movement.position))?,
         line,
-        at: stamp_from_proto("at", required("at", &movement.at)?)?,
+        at: stamp_from_proto("at", required_field("at", &movement.at)?)?,
         kind,
         payment: optional_field("payment", &movement.payment, text::parse_payment)?,
         case: optional_field("case", &movement.case, text::parse_case)?,
-        payer: in_field("payer", text::parse_area(&movement.payer))?,
-        payee: in_field("payee", text::parse_area(&movement.payee))?,
+        payer: with_field_name("payer", text::parse_area(&movement.payer))?,
+        payee: with_field_name("payee", text::parse_area(&movement.payee))?,
         usage: read_use("usage", movement.usage)?,
         fen: if is_negative { -fen } else { fen },
         relation: optional_field("relation", &movement.relation, text::parse_relation)?,
@@ -81,20 +81,20 @@ fn optional_field<T>(
     value: &str,
     read: impl Fn(&str) -> Result<T, text::Problem>,
 ) -> Result<Option<T>, BadField> {
-    if value.is_empty() { Ok(None) } else { in_field(field, read(value)).map(Some) }
+    if value.is_empty() { Ok(None) } else { with_field_name(field, read(value)).map(Some) }
 }
 
 /// Reads an obligation and its month.
 pub fn obligation_from_proto(obligation: &pb::Obligation) -> Result<(Month, Obligation), BadField> {
     let record = ObligationRecord {
-        charged: in_field("charged", text::parse_sum(&obligation.charged))?,
-        refunded: in_field("refunded", text::parse_sum(&obligation.refunded))?,
+        charged: with_field_name("charged", text::parse_sum(&obligation.charged))?,
+        refunded: with_field_name("refunded", text::parse_sum(&obligation.refunded))?,
     };
     let parsed = Obligation {
-        payer: in_field("payer", text::parse_area(&obligation.payer))?,
-        payee: in_field("payee", text::parse_area(&obligation.payee))?,
+        payer: with_field_name("payer", text::parse_area(&obligation.payer))?,
+        payee: with_field_name("payee", text::parse_area(&obligation.payee))?,
         usage: read_use("usage", obligation.usage)?,
         record,
     };
-    Ok((in_field("month", text::parse_month(&obligation.month))?, parsed))
+    Ok((with_field_name("month", text::parse_month(&obligation.month))?, parsed))
 }

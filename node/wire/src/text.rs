@@ -150,9 +150,9 @@ pub fn parse_position(text: &str) -> Result<Position, Problem> {
 /// Writes a log position.
 pub fn format_position(position: Position) -> String {
     // An index has up to 20 digits, and an offset up to 5.
-    const MAX_BYTES: usize = 20 + 1 + 5;
-    let mut buffer = [0; MAX_BYTES];
-    let hyphen = write_digits_backwards(&mut buffer, MAX_BYTES, u64::from(position.offset)) - 1;
+    const MAX_POSITION_BYTES: usize = 20 + 1 + 5;
+    let mut buffer = [0; MAX_POSITION_BYTES];
+    let hyphen = write_digits_backwards(&mut buffer, MAX_POSITION_BYTES, u64::from(position.offset)) - 1;
     buffer[hyphen] = b'-';
     let start = write_digits_backwards(&mut buffer, hyphen, position.index);
     ascii_string(&buffer[start..])
@@ -203,7 +203,7 @@ position_ids! {
 }
 
 /// Reads a number with an exact count of digits.
-fn digits(text: &str, count: usize, form: Problem) -> Result<u32, Problem> {
+fn parse_exact_digits(text: &str, count: usize, form: Problem) -> Result<u32, Problem> {
     if text.is_empty() {
         return Err("is empty");
     }
@@ -215,7 +215,7 @@ fn digits(text: &str, count: usize, form: Problem) -> Result<u32, Problem> {
 
 /// Reads a province: "32".
 pub fn parse_province(text: &str) -> Result<Province, Problem> {
-    let code = digits(text, 2, "is not a province of two digits, such as \"32\"")?;
+    let code = parse_exact_digits(text, 2, "is not a province of two digits, such as \"32\"")?;
     u8::try_from(code).ok().and_then(Province::new).ok_or("is not a province of the scheme")
 }
 
@@ -226,7 +226,7 @@ pub fn format_province(province: Province) -> String {
 
 /// Reads an area: "320500".
 pub fn parse_area(text: &str) -> Result<Area, Problem> {
-    let code = digits(text, 6, "is not a pooling area of six digits, such as \"320500\"")?;
+    let code = parse_exact_digits(text, 6, "is not a pooling area of six digits, such as \"320500\"")?;
     Area::new(code).ok_or("does not start with a province of the scheme")
 }
 

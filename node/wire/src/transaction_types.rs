@@ -6,9 +6,9 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 // Fixed phrases in the API's comments that mark these properties. Tests check them against what nodes accept.
-const AMOUNT_MARK: &str = "in yuan";
-const INTERNAL_MARK: &str = "Sent by the cluster itself";
-const DEPRECATED_MARK: &str = "Deprecated:";
+const AMOUNT_COMMENT_PHRASE: &str = "in yuan";
+const INTERNAL_COMMENT_PHRASE: &str = "Sent by the cluster itself";
+const DEPRECATED_COMMENT_PHRASE: &str = "Deprecated:";
 
 /// The transaction types that clients may send, sorted by name.
 pub static TRANSACTION_TYPES: LazyLock<Vec<TransactionType>> = LazyLock::new(read_transaction_types);
@@ -103,13 +103,13 @@ fn read_transaction_type(call: &FieldDescriptor, comments: &Comments) -> Option<
     let message = call.kind().as_message()?.clone();
     let summary = comments.get(call.path()).cloned().unwrap_or_default();
     let description = comments.get(message.path()).cloned().unwrap_or_default();
-    if description.contains(INTERNAL_MARK) {
+    if description.contains(INTERNAL_COMMENT_PHRASE) {
         return None;
     }
     Some(TransactionType {
         name: call.name().to_owned(),
         command: call.name().replace('_', "-"),
-        is_deprecated: summary.contains(DEPRECATED_MARK),
+        is_deprecated: summary.contains(DEPRECATED_COMMENT_PHRASE),
         summary,
         description,
         fields: read_fields(&message, &[], comments),
@@ -133,10 +133,10 @@ fn read_fields(message: &MessageDescriptor, outer: &[String], comments: &Comment
                     |field: &Field| matches!(field.form, Form::Enum(_)) || field.oneof.is_some();
                 (!inner_fields.iter().any(needs_value)).then_some(Form::Presence)
             }
-            Kind::Enum(values) => Some(Form::Enum(choices(&values))),
+            Kind::Enum(values) => Some(Form::Enum(enum_choices(&values))),
             Kind::Bool => Some(Form::Bool),
             Kind::Uint32 | Kind::Uint64 => Some(Form::Number),
-            Kind::String if comment.contains(AMOUNT_MARK) => Some(Form::Amount),
+            Kind::String if comment.contains(AMOUNT_COMMENT_PHRASE) => Some(Form::Amount),
             _ => Some(Form::Text),
         };
         if let Some(form) = form {
@@ -151,7 +151,7 @@ fn read_fields(message: &MessageDescriptor, outer: &[String], comments: &Comment
 }
 
 /// The values of an enum. The first one, `PREFIX_UNSPECIFIED`, shows the prefix that all of them have.
-fn choices(values: &EnumDescriptor) -> Vec<Choice> {
+fn enum_choices(values: &EnumDescriptor) -> Vec<Choice> {
     let unspecified = values.default_value();
     let prefix = unspecified.name().trim_end_matches("UNSPECIFIED");
     let choices = values.values().filter(|value| *value != unspecified).map(|value| {

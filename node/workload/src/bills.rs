@@ -37,7 +37,7 @@ impl Revision {
 
 /// The last two revisions of a bill.
 #[derive(Clone, Debug)]
-struct Change {
+struct LastChange {
     before: Revision,
     after: Revision,
 }
@@ -48,7 +48,7 @@ pub(crate) struct Bills {
     /// The last revisions of bills that are not cancelled.
     standing: Vec<Revision>,
     /// The bill that was changed last. It is not in `standing`.
-    changed: Option<Change>,
+    changed: Option<LastChange>,
 }
 
 impl Bills {
@@ -58,20 +58,20 @@ impl Bills {
     }
 
     /// Refunds a part of a bill, or cancels it.
-    pub(crate) fn lower(&mut self, rng: &mut SmallRng) -> Option<Revision> {
+    pub(crate) fn refund_or_cancel(&mut self, rng: &mut SmallRng) -> Option<Revision> {
         self.standing.extend(self.changed.take().map(|change| change.after).filter(|last| last.fen > 0));
         if self.standing.is_empty() {
             return None;
         }
         let before = self.standing.swap_remove(rng.random_range(0..self.standing.len()));
         let fen = if rng.random() { 0 } else { rng.random_range(0..before.fen) };
-        Some(self.change(before, fen))
+        Some(self.revise_amount(before, fen))
     }
 
     /// Undoes the last change.
     pub(crate) fn undo(&mut self) -> Option<Revision> {
-        let Change { before, after } = self.changed.take()?;
-        Some(self.change(after, before.fen))
+        let LastChange { before, after } = self.changed.take()?;
+        Some(self.revise_amount(after, before.fen))
     }
 
     /// The revision that the last change has replaced.
@@ -87,9 +87,9 @@ impl Bills {
         }
     }
 
-    fn change(&mut self, before: Revision, fen: u64) -> Revision {
+    fn revise_amount(&mut self, before: Revision, fen: u64) -> Revision {
         let after = Revision { number: before.number + 1, fen, ..before.clone() };
-        self.changed = Some(Change { before, after: after.clone() });
+        self.changed = Some(LastChange { before, after: after.clone() });
         after
     }
 }

@@ -9,7 +9,9 @@ mod sample;
 mod traffic;
 
 pub use bills::Revision;
-pub use traffic::{Creation, Kind, Mix, RefundablePayment, Traffic, TrafficProfile, unique_reference};
+pub use traffic::{
+    CreatedRecord, Kind, RefundablePayment, RequestMix, Traffic, TrafficProfile, unique_reference,
+};
 
 use client::v1::set_quota::Expiry;
 use client::v1::{self, transaction::Call};
@@ -24,7 +26,7 @@ pub type Request = (Caller, Call);
 /// Turns a request into a transaction, with a fresh request id from the SDK.
 pub fn transaction(request: Request) -> v1::Transaction {
     let mut text = uuid::Uuid::encode_buffer();
-    with_id(request, RequestId::fresh().uuid().hyphenated().encode_lower(&mut text).to_owned())
+    transaction_with_id(request, RequestId::fresh().uuid().hyphenated().encode_lower(&mut text).to_owned())
 }
 
 /// Turns a request into a transaction, with a request id derived from a time and a number.
@@ -33,10 +35,10 @@ pub fn numbered_transaction(request: Request, now: SystemTime, number: u64) -> v
     let mut counter_bytes = [0; 10];
     counter_bytes[2..].copy_from_slice(&number.to_be_bytes());
     let id = uuid::Builder::from_unix_timestamp_millis(since_epoch.as_millis() as u64, &counter_bytes);
-    with_id(request, id.into_uuid().to_string())
+    transaction_with_id(request, id.into_uuid().to_string())
 }
 
-fn with_id((caller, call): Request, request_id: String) -> v1::Transaction {
+fn transaction_with_id((caller, call): Request, request_id: String) -> v1::Transaction {
     v1::Transaction { request_id, caller: Some((&caller).into()), call: Some(call), ..Default::default() }
 }
 
@@ -90,15 +92,15 @@ pub fn register(area: &str) -> Vec<Request> {
 /// Makes the ledger keep the accounts of a province. It is refused with `EFFECTIVE_IN_PAST` if the province
 /// has already chosen where to keep them, or if the rule level does not require a choice yet.
 pub fn keep_in_ledger(province: &str) -> Request {
-    choose_keeping(province, false)
+    set_account_keeping(province, false)
 }
 
 /// Lets a province hold its accounts externally. It is refused like [`keep_in_ledger`].
 pub fn hold_externally(province: &str) -> Request {
-    choose_keeping(province, true)
+    set_account_keeping(province, true)
 }
 
-fn choose_keeping(province: &str, outside: bool) -> Request {
+fn set_account_keeping(province: &str, outside: bool) -> Request {
     let effective = Some(UNIX_EPOCH.into());
     let choice =
         v1::SetAccountKeeping { province: province.into(), effective, outside, ..Default::default() };
@@ -112,7 +114,7 @@ pub fn open(area: &str, from: SystemTime) -> Request {
 }
 
 /// The resident premium of all areas, in fen.
-const PREMIUM: u64 = 40_000;
+const RESIDENT_PREMIUM_FEN: u64 = 40_000;
 
 /// The year after that of a moment.
 fn next_year(moment: SystemTime) -> u32 {
@@ -126,7 +128,7 @@ fn set_tariff(area: &str, from: SystemTime) -> Request {
         premium: v1::Premium::Resident.into(),
         year: next_year(from),
         effective: Some(from.into()),
-        tariff: Some(v1::set_tariff::Tariff::Exactly(yuan(PREMIUM).to_string())),
+        tariff: Some(v1::set_tariff::Tariff::Exactly(yuan(RESIDENT_PREMIUM_FEN).to_string())),
     };
     (Caller::National, Call::SetTariff(tariff))
 }
@@ -359,7 +361,7 @@ mod tests {
     fn a_revision_lowers_an_earlier_bill() {
         let plan =
             Plan { areas: vec!["320500"], families: 5, credit: 0, quota: 1, account_ratio: 0.0, seed: 7 };
-        let mix = Mix(vec![(Kind::Bill, 1), (Kind::Revise, 1)]);
+        let mix = RequestMix(vec![(Kind::Bill, 1), (Kind::Revise, 1)]);
         let profile = TrafficProfile { mix, max_amount: 900, all_or_nothing_ratio: 0.0, unusual_ratio: 0.0 };
         let mut traffic = Traffic::new(plan.families().into(), profile, plan.seed);
         let mut bills = std::collections::BTreeMap::new();
@@ -383,7 +385,7 @@ mod tests {
         let requests = |seed| {
             let areas = vec!["320500", "410100"];
             let plan = Plan { areas, families: 5, credit: 1, quota: 1, account_ratio: 0.5, seed };
-            let mix = Mix(vec![(Kind::Settle, 3), (Kind::Credit, 1)]);
+            let mix = RequestMix(vec![(Kind::Settle, 3), (Kind::Credit, 1)]);
             let habits =
                 TrafficProfile { mix, max_amount: 900, all_or_nothing_ratio: 0.5, unusual_ratio: 0.5 };
             let families = plan.families();

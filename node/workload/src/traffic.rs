@@ -57,12 +57,12 @@ pub enum Kind {
 
 /// The weight of each kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mix(pub Vec<(Kind, u32)>);
+pub struct RequestMix(pub Vec<(Kind, u32)>);
 
 /// The shape of a workload.
 #[derive(Clone, Debug)]
 pub struct TrafficProfile {
-    pub mix: Mix,
+    pub mix: RequestMix,
     /// The largest amount, in fen.
     pub max_amount: u64,
     /// The share of payments that ask for all or nothing.
@@ -100,7 +100,7 @@ struct Offer {
 
 /// The record that a request creates if it succeeds, with the data that later requests need.
 #[derive(Clone, Debug)]
-pub enum Creation {
+pub enum CreatedRecord {
     Payment { refunder: Caller, fen: u64 },
     Hold { institution: String },
     Offer { relation: String },
@@ -108,26 +108,28 @@ pub enum Creation {
     Nothing,
 }
 
-impl Creation {
-    pub fn of(transaction: v1::Transaction) -> Creation {
-        let paid =
-            |refunder, amount: &str| Creation::Payment { refunder, fen: amount.parse().map_or(0, Yuan::fen) };
+impl CreatedRecord {
+    pub fn of(transaction: v1::Transaction) -> CreatedRecord {
+        let paid = |refunder, amount: &str| CreatedRecord::Payment {
+            refunder,
+            fen: amount.parse().map_or(0, Yuan::fen),
+        };
         match transaction.call {
             Some(Call::Settle(call)) => paid(Caller::Institution(call.institution), &call.amount),
             Some(Call::PayPremium(call)) => paid(Caller::Person(call.beneficiary), &call.amount),
-            Some(Call::AuthoriseSpend(call)) => Creation::Hold { institution: call.institution },
-            Some(Call::SetQuota(call)) => Creation::Offer { relation: call.relation },
-            Some(Call::FundQuota(call)) => Creation::Offer { relation: call.relation },
+            Some(Call::AuthoriseSpend(call)) => CreatedRecord::Hold { institution: call.institution },
+            Some(Call::SetQuota(call)) => CreatedRecord::Offer { relation: call.relation },
+            Some(Call::FundQuota(call)) => CreatedRecord::Offer { relation: call.relation },
             Some(Call::ProposeRelation(call)) => {
-                Creation::Relation { donor: call.donor, beneficiary: call.beneficiary }
+                CreatedRecord::Relation { donor: call.donor, beneficiary: call.beneficiary }
             }
-            _ => Creation::Nothing,
+            _ => CreatedRecord::Nothing,
         }
     }
 }
 
 /// The maximum number of new relations, of holds and of offers that are remembered.
-const MAX_RECENT: usize = 16;
+const MAX_RECENT_RECORDS: usize = 16;
 
 /// Generates random requests from a seed, and from the records that earlier requests have created.
 #[derive(Clone, Debug)]
@@ -161,13 +163,14 @@ impl Traffic {
     /// payment.
     pub fn next_request(&mut self, now: SystemTime) -> Request {
         let Traffic { families, rng, profile, payments, bills, new_relations, holds, offers } = self;
-        let Mix(weights) = &profile.mix;
+        let RequestMix(weights) = &profile.mix;
         let (kind, _) =
             *weights.choose_weighted(rng, |(_, weight)| *weight).expect("a mix has a weight above 0");
         let [family, stranger] =
             [(); 2].map(|()| families.choose(rng).expect("a country has at least one family"));
         let is_unusual = |rng: &mut SmallRng| rng.random_bool(profile.unusual_ratio);
-        let newest = if is_unusual(rng) { new_relations.get(rng.random_range(0..MAX_RECENT)) } else { None };
+        let newest =
+            if is_unusual(rng) { new_relations.get(rng.random_range(0..MAX_RECENT_RECORDS)) } else { None };
         let family = newest.unwrap_or(family);
         let Family { donor, beneficiary, relation, .. } = family;
         let fen = rng.random_range(1..=profile.max_amount);
@@ -180,7 +183,7 @@ impl Traffic {
                 family.propose()
             }
             Kind::FundQuota => family.fund_quota(fen, unique_reference(rng, now)),
-            Kind::Revise if let Some(lowered) = bills.lower(rng) => lowered.into_request(),
+            Kind::Revise if let Some(lowered) = bills.refund_or_cancel(rng) => lowered.into_request(),
             Kind::Undo if let Some(undoing) = bills.undo() => undoing.into_request(),
             Kind::LateRevision if let Some(late) = bills.outdated() => late.into_request(),
             Kind::RepeatedRevision if let Some(again) = bills.latest(rng) => again.into_request(),
@@ -214,7 +217,7 @@ impl Traffic {
             Kind::Credit => credit(donor, family.donor_area, fen, now),
             Kind::PayPremium => {
                 let premium = Premium::Resident.into();
-                let amount = yuan(crate::PREMIUM).to_string();
+                let amount = yuan(crate::RESIDENT_PREMIUM_FEN).to_string();
                 let beneficiary = beneficiary.clone();
                 // The insured may refund only the premium of a year that has not begun.
                 let year = crate::next_year(now);
@@ -296,20 +299,20 @@ impl Traffic {
     /// Remembers the record that a successful request has created. The record's id is the request's position
     /// in the log.
     pub fn record_done(&mut self, transaction: &v1::Transaction, index: u64, offset: u32) {
-        self.record_creation(Creation::of(transaction.clone()), index, offset);
+        self.record_creation(CreatedRecord::of(transaction.clone()), index, offset);
     }
 
     /// Like [`Traffic::record_done`], for a caller that has not kept the transaction.
-    pub fn record_creation(&mut self, creation: Creation, index: u64, offset: u32) {
+    pub fn record_creation(&mut self, creation: CreatedRecord, index: u64, offset: u32) {
         let id = [itoa::Buffer::new().format(index), "-", itoa::Buffer::new().format(offset)].concat();
         match creation {
-            Creation::Payment { refunder, fen } => {
+            CreatedRecord::Payment { refunder, fen } => {
                 let payment = RefundablePayment { payment: id, refunder, fen, refundable: fen };
                 remember(&mut self.payments, payment, &mut self.rng)
             }
-            Creation::Hold { institution } => push_recent(&mut self.holds, Hold { id, institution }),
-            Creation::Offer { relation } => push_recent(&mut self.offers, Offer { id, relation }),
-            Creation::Relation { donor, beneficiary } => {
+            CreatedRecord::Hold { institution } => push_recent(&mut self.holds, Hold { id, institution }),
+            CreatedRecord::Offer { relation } => push_recent(&mut self.offers, Offer { id, relation }),
+            CreatedRecord::Relation { donor, beneficiary } => {
                 let mut of_donor =
                     Arc::make_mut(&mut self.families).iter_mut().filter(|family| family.donor == donor);
                 let Some(family) = of_donor.next() else { return };
@@ -320,7 +323,7 @@ impl Traffic {
                     push_recent(&mut self.new_relations, stranger);
                 }
             }
-            Creation::Nothing => {}
+            CreatedRecord::Nothing => {}
         }
     }
 }
@@ -332,8 +335,8 @@ pub fn unique_reference(rng: &mut SmallRng, now: SystemTime) -> String {
     format!("{millis:x}{:016x}", rng.random::<u64>())
 }
 
-/// Adds an item at the front, and evicts the oldest beyond [`MAX_RECENT`].
+/// Adds an item at the front, and evicts the oldest beyond [`MAX_RECENT_RECORDS`].
 fn push_recent<T>(recent: &mut VecDeque<T>, newest: T) {
-    recent.truncate(MAX_RECENT - 1);
+    recent.truncate(MAX_RECENT_RECORDS - 1);
     recent.push_front(newest);
 }

@@ -5,7 +5,7 @@ use heck::ToUpperCamelCase;
 use prost_reflect::{DescriptorPool, MethodDescriptor, Value};
 
 /// An option that has no default.
-fn required(method: &MethodDescriptor, name: &str) -> Value {
+fn required_option(method: &MethodDescriptor, name: &str) -> Value {
     let option = method.parent_pool().get_extension_by_name(&format!("gongji.v1.{name}")).expect("an option");
     assert!(method.options().has_extension(&option), "the rpc {} needs the option ({name})", method.name());
     method.options().get_extension(&option).into_owned()
@@ -13,9 +13,9 @@ fn required(method: &MethodDescriptor, name: &str) -> Value {
 
 fn row(method: MethodDescriptor) -> String {
     let service = method.parent_service();
-    let callers = required(&method, "callers");
+    let callers = required_option(&method, "callers");
     let roles = callers.as_str().unwrap_or_default().split(' ').map(|role| role.to_upper_camel_case());
-    let is_personal = service.name() == "Query" && required(&method, "personal") == Value::Bool(true);
+    let is_personal = service.name() == "Query" && required_option(&method, "personal") == Value::Bool(true);
     format!(
         "\"/{}/{}\" => Access::{}(&[{}]),\n",
         service.full_name(),

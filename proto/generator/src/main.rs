@@ -15,22 +15,23 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-const HEADER: &str = "// Generated from the API by proto/generator. `scripts/golden.sh` writes it again.\n\n";
+const GENERATED_HEADER: &str =
+    "// Generated from the API by proto/generator. `scripts/golden.sh` writes it again.\n\n";
 
 /// The main files of the API. Their imports are compiled, too.
-const FILES: &[&str] =
+const PROTO_FILES: &[&str] =
     &["gongji/v1/ledger.proto", "gongji/v1/query.proto", "gongji/v1/cluster.proto", "gongji/v1/peer.proto"];
 
 #[test]
 fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
     let mut compiler = protox::Compiler::new([path("proto")])?;
-    compiler.include_imports(true).include_source_info(true).open_files(FILES)?;
+    compiler.include_imports(true).include_source_info(true).open_files(PROTO_FILES)?;
     // These bytes keep the custom options, which prost's own types would drop.
     let descriptors = compiler.encode_file_descriptor_set();
     let api = DescriptorPool::decode(descriptors.as_slice())?;
     let messages::Generated { v1, encoded } = messages::generate(compiler.file_descriptor_set())?;
 
-    let with_header = |code: String| format!("{HEADER}{}\n", code.trim_end()).into_bytes();
+    let with_header = |code: String| format!("{GENERATED_HEADER}{}\n", code.trim_end()).into_bytes();
     let included = [
         ("proto/rust/generated/descriptors.bin", descriptors),
         ("proto/rust/generated/v1.rs", with_header(v1)),
@@ -41,15 +42,15 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
     ];
     for (name, bytes) in included {
         if fs::read(path(name)).unwrap_or_default() != bytes {
-            update(name, &bytes);
+            update_generated_file(name, &bytes);
         }
     }
 
     let modules = [
-        ("client/rust/src/call/transaction_types.rs", transaction_types::sdk(&api)),
-        ("client/rust/src/query/records.rs", queries::sdk_records(&api)),
-        ("client/rust/src/query/pages/lists.rs", queries::sdk_lists(&api)),
-        ("node/cli/src/cli/query/records.rs", queries::commands(&api)),
+        ("client/rust/src/call/transaction_types.rs", transaction_types::generate_sdk_impls(&api)),
+        ("client/rust/src/query/records.rs", queries::generate_sdk_record_methods(&api)),
+        ("client/rust/src/query/pages/lists.rs", queries::generate_sdk_list_methods(&api)),
+        ("node/cli/src/cli/query/records.rs", queries::generate_cli_commands(&api)),
         ("node/src/service/query/methods.rs", queries::service(&api)),
         ("node/src/trust/access/methods.rs", access::table(&api)),
         ("node/wire/src/calls/transaction_types.rs", transaction_types::calls(&api)),
@@ -57,9 +58,9 @@ fn the_generated_files_follow_from_the_api() -> Result<(), Box<dyn Error>> {
         ("node/wire/src/invoice/books.rs", transaction_types::books(&api)),
     ];
     for (name, code) in modules {
-        let code = format!("{HEADER}{code}");
-        if unformatted(&fs::read_to_string(path(name)).unwrap_or_default()) != unformatted(&code) {
-            update(name, code.as_bytes());
+        let code = format!("{GENERATED_HEADER}{code}");
+        if strip_formatting(&fs::read_to_string(path(name)).unwrap_or_default()) != strip_formatting(&code) {
+            update_generated_file(name, code.as_bytes());
             let formatted = Command::new("rustfmt").args(["--edition", "2024"]).arg(path(name)).status();
             assert!(formatted.expect("rustfmt is installed").success(), "{name} is not Rust");
         }
@@ -74,13 +75,13 @@ fn path(name: &str) -> PathBuf {
 }
 
 /// Rewrites a file that is out of date, missing or unreadable. Panics unless `UPDATE_GOLDENFILES` is set.
-fn update(name: &str, bytes: &[u8]) {
+fn update_generated_file(name: &str, bytes: &[u8]) {
     assert!(env::var_os("UPDATE_GOLDENFILES").is_some(), "{name} is out of date: run scripts/golden.sh");
     fs::write(path(name), bytes).expect("the file is writable");
 }
 
 /// Code without the characters that rustfmt adds and removes, so that the check needs no rustfmt.
-fn unformatted(code: &str) -> String {
+fn strip_formatting(code: &str) -> String {
     code.chars().filter(|character| !character.is_whitespace() && !",{}".contains(*character)).collect()
 }
 

@@ -51,16 +51,16 @@ impl Lookup {
 
     /// The description of the record. The command line looks it up in its Chinese catalogue.
     fn help(&self) -> String {
-        option(&self.method, "help").unwrap_or_else(|| self.comment().trim_end_matches('.').into())
+        method_option(&self.method, "help").unwrap_or_else(|| self.comment().trim_end_matches('.').into())
     }
 
     /// The description of the id.
     fn argument(&self) -> String {
-        option(&self.method, "argument").unwrap_or_default()
+        method_option(&self.method, "argument").unwrap_or_default()
     }
 }
 
-fn option(method: &MethodDescriptor, name: &str) -> Option<String> {
+fn method_option(method: &MethodDescriptor, name: &str) -> Option<String> {
     let option = method.parent_pool().get_extension_by_name(&format!("gongji.v1.{name}")).expect("an option");
     method.options().get_extension(&option).as_str().filter(|text| !text.is_empty()).map(String::from)
 }
@@ -70,12 +70,12 @@ fn methods(api: &DescriptorPool) -> Vec<MethodDescriptor> {
 }
 
 /// The queries that find one record by its id.
-fn records(api: &DescriptorPool) -> impl Iterator<Item = Lookup> {
-    methods(api).into_iter().filter(|method| option(method, "argument").is_some()).map(Lookup::of)
+fn record_lookups(api: &DescriptorPool) -> impl Iterator<Item = Lookup> {
+    methods(api).into_iter().filter(|method| method_option(method, "argument").is_some()).map(Lookup::of)
 }
 
 /// The queries for lists that come in pages.
-fn lists(api: &DescriptorPool) -> impl Iterator<Item = Lookup> {
+fn list_lookups(api: &DescriptorPool) -> impl Iterator<Item = Lookup> {
     let is_list = |method: &MethodDescriptor| {
         let part = method.output().fields().find(|field| field.name() != "header");
         let has_records = part.is_some_and(|part| part.kind().as_message().is_some());
@@ -85,8 +85,8 @@ fn lists(api: &DescriptorPool) -> impl Iterator<Item = Lookup> {
 }
 
 /// The SDK's method for each record.
-pub fn sdk_records(api: &DescriptorPool) -> String {
-    let methods = concat_map(records(api), |lookup| {
+pub fn generate_sdk_record_methods(api: &DescriptorPool) -> String {
+    let methods = concat_map(record_lookups(api), |lookup| {
         let help = lookup.help();
         let argument = lookup.argument();
         let Lookup { call, question, id, part, record, .. } = lookup;
@@ -106,8 +106,8 @@ pub fn sdk_records(api: &DescriptorPool) -> String {
 }
 
 /// The SDK's method for each list, and the reading of its pages.
-pub fn sdk_lists(api: &DescriptorPool) -> String {
-    let methods = concat_map(lists(api), |lookup| {
+pub fn generate_sdk_list_methods(api: &DescriptorPool) -> String {
+    let methods = concat_map(list_lookups(api), |lookup| {
         let Lookup { method, call, question, id, .. } = &lookup;
         let input = method.input();
         let enum_fields =
@@ -128,7 +128,7 @@ pub fn sdk_lists(api: &DescriptorPool) -> String {
             call.trim_start_matches("list_"),
         )
     });
-    let pages = concat_map(lists(api), |Lookup { call, question, part, record, .. }| {
+    let pages = concat_map(list_lookups(api), |Lookup { call, question, part, record, .. }| {
         format!(
             "
             impl PagedQuestion for pb::{question} {{
@@ -150,9 +150,9 @@ pub fn sdk_lists(api: &DescriptorPool) -> String {
 }
 
 /// The command of `gongji query` for each record.
-pub fn commands(api: &DescriptorPool) -> String {
+pub fn generate_cli_commands(api: &DescriptorPool) -> String {
     let command = |lookup: &Lookup| lookup.method.name().trim_start_matches("Get").to_owned();
-    let variants = concat_map(records(api), |lookup| {
+    let variants = concat_map(record_lookups(api), |lookup| {
         let help = lookup.help();
         let argument = lookup.argument();
         let id = &lookup.id;
@@ -161,7 +161,7 @@ pub fn commands(api: &DescriptorPool) -> String {
             command(&lookup)
         )
     });
-    let asks = concat_map(records(api), |lookup| {
+    let asks = concat_map(record_lookups(api), |lookup| {
         let Lookup { call, question, id, part, .. } = &lookup;
         format!(
             "Record::{} {{ {id} }} => {{

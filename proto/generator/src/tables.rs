@@ -25,12 +25,12 @@ pub fn catalogue(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
              grpc_code: {}, retryable: {} }},",
             value.name(),
             value.number(),
-            string(&text, "zh")?,
-            string(&text, "en")?,
-            string(&text, "hint_zh")?,
-            string(&text, "hint_en")?,
-            field(&text, "grpc_code")?.as_i32().ok_or("grpc_code is not an int32")?,
-            field(&text, "retryable")?.as_bool().ok_or("retryable is not a bool")?,
+            option_text(&text, "zh")?,
+            option_text(&text, "en")?,
+            option_text(&text, "hint_zh")?,
+            option_text(&text, "hint_en")?,
+            option_field(&text, "grpc_code")?.as_i32().ok_or("grpc_code is not an int32")?,
+            option_field(&text, "retryable")?.as_bool().ok_or("retryable is not a bool")?,
         )?;
     }
     code.push(']');
@@ -124,13 +124,13 @@ pub fn chinese(pool: &DescriptorPool) -> Result<String, Box<dyn Error>> {
 }
 
 /// Returns a field of an option by its name.
-fn field(text: &DynamicMessage, name: &str) -> Result<Value, Box<dyn Error>> {
+fn option_field(text: &DynamicMessage, name: &str) -> Result<Value, Box<dyn Error>> {
     Ok(text.get_field_by_name(name).ok_or_else(|| format!("reason_text has no field {name}"))?.into_owned())
 }
 
 /// Returns a text of an option. An empty text is an error.
-fn string(text: &DynamicMessage, name: &str) -> Result<String, Box<dyn Error>> {
-    match field(text, name)?.as_str() {
+fn option_text(text: &DynamicMessage, name: &str) -> Result<String, Box<dyn Error>> {
+    match option_field(text, name)?.as_str() {
         Some(found) if !found.is_empty() => Ok(found.to_owned()),
         _ => Err(format!("a reason_text has no {name}").into()),
     }

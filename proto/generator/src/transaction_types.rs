@@ -7,13 +7,13 @@ use prost_reflect::{DescriptorPool, MessageDescriptor};
 
 /// The message for a `ProposeRelation` of the ledger that also enrols persons. It is separate because adding
 /// fields to the released message would break the Rust programs that construct it.
-const ENROL_AND_PROPOSE: &str = "EnrolAndPropose";
+const ENROL_AND_PROPOSE_MESSAGE: &str = "EnrolAndPropose";
 
 /// The transaction types whose messages differ from the ledger's types. `node/wire/src/calls.rs` converts
 /// them.
 const MANUAL_CONVERSIONS: [&str; 15] = [
     "ProposeRelation",
-    ENROL_AND_PROPOSE,
+    ENROL_AND_PROPOSE_MESSAGE,
     "BookCredit",
     "FundQuota",
     "SetCalendar",
@@ -30,7 +30,7 @@ const MANUAL_CONVERSIONS: [&str; 15] = [
 ];
 
 /// The messages of a oneof.
-fn variants(api: &DescriptorPool, name: &str, oneof: &str) -> Vec<MessageDescriptor> {
+fn oneof_messages(api: &DescriptorPool, name: &str, oneof: &str) -> Vec<MessageDescriptor> {
     let oneof = message(api, name).oneofs().find(|found| found.name() == oneof).expect("a oneof");
     oneof.fields().filter_map(|field| field.kind().as_message().cloned()).collect()
 }
@@ -49,8 +49,8 @@ fn fields(message: &MessageDescriptor) -> Vec<String> {
 }
 
 /// Generates the SDK's `TransactionType` implementation for each transaction type.
-pub fn sdk(api: &DescriptorPool) -> String {
-    let transaction_types = concat_map(variants(api, "Transaction", "call"), |transaction_type| {
+pub fn generate_sdk_impls(api: &DescriptorPool) -> String {
+    let transaction_types = concat_map(oneof_messages(api, "Transaction", "call"), |transaction_type| {
         let name = transaction_type.name();
         format!(
             "impl TransactionType for pb::{name} {{ fn into_call(self) -> PbCall {{ PbCall::{name}(self) }} }}\n\n"
@@ -61,16 +61,16 @@ pub fn sdk(api: &DescriptorPool) -> String {
 
 /// Generates the conversions of each transaction type to the ledger's type and back.
 pub fn calls(api: &DescriptorPool) -> String {
-    let transaction_types = variants(api, "Transaction", "call");
+    let transaction_types = oneof_messages(api, "Transaction", "call");
     let names = || transaction_types.iter().map(MessageDescriptor::name);
     let reads = concat_map(names(), |name| {
-        let transaction_type = if name == ENROL_AND_PROPOSE { "ProposeRelation" } else { name };
+        let transaction_type = if name == ENROL_AND_PROPOSE_MESSAGE { "ProposeRelation" } else { name };
         format!(
             "PbCall::{name}(message) => ({:?}, Read::read(message).map(Call::{transaction_type})),\n",
             name.to_snake_case()
         )
     });
-    let ledger_names = || names().filter(|name| *name != ENROL_AND_PROPOSE);
+    let ledger_names = || names().filter(|name| *name != ENROL_AND_PROPOSE_MESSAGE);
     let writes = concat_map(ledger_names(), |name| match name {
         "ProposeRelation" => "Call::ProposeRelation(payload) => write_proposal(payload),\n".to_owned(),
         _ => format!("Call::{name}(payload) => PbCall::{name}(payload.write()),\n"),
@@ -108,7 +108,7 @@ pub fn calls(api: &DescriptorPool) -> String {
 
 /// Converts each event to its message. Only `Settled` has another form there, and is written by hand.
 pub fn events(api: &DescriptorPool) -> String {
-    let mut events = variants(api, "Event", "kind");
+    let mut events = oneof_messages(api, "Event", "kind");
     events.retain(|event| event.name() != "Settled");
     // The ledger has the shorter names for moments: `expires` for `expires_at`.
     let ledger_name = |field: &str| field.strip_suffix("_at").unwrap_or(field).to_owned();

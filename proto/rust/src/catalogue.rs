@@ -28,7 +28,7 @@ pub struct ReasonText {
 pub const CATALOGUE: &[ReasonText] = include!("../generated/catalogue.rs");
 
 /// The texts for a missing reason.
-const UNSPECIFIED: ReasonText = ReasonText {
+const UNSPECIFIED_REASON_TEXT: ReasonText = ReasonText {
     name: "REASON_UNSPECIFIED",
     number: 0,
     zh: "未说明原因",
@@ -41,5 +41,5 @@ const UNSPECIFIED: ReasonText = ReasonText {
 
 /// Returns the texts of a reason.
 pub fn text(reason: Reason) -> &'static ReasonText {
-    CATALOGUE.iter().find(|text| text.number == reason as i32).unwrap_or(&UNSPECIFIED)
+    CATALOGUE.iter().find(|text| text.number == reason as i32).unwrap_or(&UNSPECIFIED_REASON_TEXT)
 }

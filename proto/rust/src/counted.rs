@@ -76,16 +76,16 @@ impl<T: Message + Name + Default> Decoder for Counting<T> {
     type Error = Status;
 
     fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<T>, Status> {
-        decode_limited(from.copy_to_bytes(from.remaining())).map(Some)
+        decode_with_list_limit(from.copy_to_bytes(from.remaining())).map(Some)
     }
 }
 
-fn decode_limited<T: Message + Name + Default>(bytes: Bytes) -> Result<T, Status> {
+fn decode_with_list_limit<T: Message + Name + Default>(bytes: Bytes) -> Result<T, Status> {
     // An element has at least two bytes.
     if bytes.len() > 2 * LIST_MAX
         && let Some(request) = LIST_MESSAGES.iter().find(|message| message.is_request && message.name == T::NAME)
         // Bytes that cannot be read here cannot be decoded, either. The decoder reports the error.
-        && let Ok(Some(BadList { field, problem })) = find_overlong_list(&bytes, request)
+        && let Ok(Some(OverlongList { field, problem })) = find_overlong_list(&bytes, request)
     {
         return Err(status::bad_field(field, &problem));
     }
@@ -93,14 +93,14 @@ fn decode_limited<T: Message + Name + Default>(bytes: Bytes) -> Result<T, Status
 }
 
 /// A field that exceeds the limits of lists.
-struct BadList {
+struct OverlongList {
     field: &'static str,
     problem: String,
 }
 
 /// Finds a list that is too long, without decoding the message. An inner message with lists must not appear
 /// twice, because prost would merge the lists of both.
-fn find_overlong_list(mut bytes: &[u8], message: &ListMessage) -> Result<Option<BadList>, DecodeError> {
+fn find_overlong_list(mut bytes: &[u8], message: &ListMessage) -> Result<Option<OverlongList>, DecodeError> {
     let mut counts = vec![0; message.fields.len()];
     while bytes.has_remaining() {
         let (number, wire) = decode_key(&mut bytes)?;
@@ -114,13 +114,13 @@ fn find_overlong_list(mut bytes: &[u8], message: &ListMessage) -> Result<Option<
         counts[index] += 1;
         let limit = if field.name == "transactions" { BATCH_MAX } else { LIST_MAX };
         if field.is_list && counts[index] > limit {
-            return Ok(Some(BadList {
+            return Ok(Some(OverlongList {
                 field: field.name,
                 problem: format!("more than {limit} in one message"),
             }));
         }
         if !field.is_list && counts[index] > 1 {
-            return Ok(Some(BadList { field: field.name, problem: "stands twice".into() }));
+            return Ok(Some(OverlongList { field: field.name, problem: "stands twice".into() }));
         }
 
         let length = usize::try_from(decode_varint(&mut bytes)?).unwrap_or(usize::MAX);
@@ -146,7 +146,7 @@ mod tests {
     fn refused<T: Message + Name + Default>(bytes: Vec<u8>) -> String {
         let mut error = None;
         let bytes = Bytes::from(bytes);
-        let memory = allocation_counter::measure(|| error = decode_limited::<T>(bytes).err());
+        let memory = allocation_counter::measure(|| error = decode_with_list_limit::<T>(bytes).err());
         assert!(memory.bytes_max < 1 << 20, "{} bytes for a message that is refused", memory.bytes_max);
         let (field, what) = status::field_of(&error.expect("it is refused")).expect("a field");
         format!("{field}: {what}")
@@ -184,7 +184,8 @@ mod tests {
     fn lists_within_are_counted_each_for_itself() {
         let largest = pb::SubmitBatchRequest { transactions: vec![ordered(100); BATCH_MAX], seal: None };
         assert_eq!(
-            decode_limited::<pb::SubmitBatchRequest>(largest.encode_to_vec().into()).expect("it fits"),
+            decode_with_list_limit::<pb::SubmitBatchRequest>(largest.encode_to_vec().into())
+                .expect("it fits"),
             largest
         );
         let one = pb::SubmitRequest { transaction: Some(ordered(LIST_MAX + 1)), seal: None };
@@ -204,7 +205,8 @@ mod tests {
     fn answers_may_be_longer_than_requests() {
         let answer = pb::SubmitBatchResponse { results: vec![pb::Result::default(); 5 * LIST_MAX] };
         assert_eq!(
-            decode_limited::<pb::SubmitBatchResponse>(answer.encode_to_vec().into()).expect("it is read"),
+            decode_with_list_limit::<pb::SubmitBatchResponse>(answer.encode_to_vec().into())
+                .expect("it is read"),
             answer
         );
     }

@@ -6,9 +6,9 @@
 use crate::v1::{self as pb, transaction::Call};
 
 /// The usual kind of treatment at a pharmacy.
-const PHARMACY: &str = "41";
+const PHARMACY_MED_TYPE: &str = "41";
 /// The usual kind of treatment at other institutions.
-const OUTPATIENT: &str = "11";
+const OUTPATIENT_MED_TYPE: &str = "11";
 
 const NANOS_PER_MILLISECOND: i32 = 1_000_000;
 
@@ -20,7 +20,7 @@ pub fn fill(transaction: &mut pb::Transaction) {
     match &mut transaction.call {
         Some(Call::Settle(payload)) => {
             payload.use_own_account.get_or_insert(true);
-            fill_spend(
+            fill_spending_defaults(
                 &payload.institution,
                 &payload.beneficiary,
                 &mut payload.credential,
@@ -29,7 +29,7 @@ pub fn fill(transaction: &mut pb::Transaction) {
         }
         Some(Call::AuthoriseSpend(payload)) => {
             payload.use_own_account.get_or_insert(true);
-            fill_spend(
+            fill_spending_defaults(
                 &payload.institution,
                 &payload.beneficiary,
                 &mut payload.credential,
@@ -50,10 +50,10 @@ pub fn fill(transaction: &mut pb::Transaction) {
             payload.limits.get_or_insert_default();
         }
         Some(Call::SetPolicy(pb::SetPolicy { policy: Some(payload), .. })) => {
-            fill_amount(&mut payload.raise_max)
+            fill_default_amount(&mut payload.raise_max)
         }
         Some(Call::SetAreaTerms(pb::SetAreaTerms { terms: Some(payload), .. })) => {
-            fill_amount(&mut payload.floor);
+            fill_default_amount(&mut payload.floor);
             for pays in [&mut payload.pays_here, &mut payload.pays_elsewhere, &mut payload.pays_premiums] {
                 pays.get_or_insert(true);
             }
@@ -62,13 +62,13 @@ pub fn fill(transaction: &mut pb::Transaction) {
     }
 }
 
-fn fill_amount(amount: &mut String) {
+fn fill_default_amount(amount: &mut String) {
     if amount.is_empty() {
         "0.00".clone_into(amount);
     }
 }
 
-fn fill_spend(
+fn fill_spending_defaults(
     institution: &str,
     beneficiary: &str,
     credential: &mut Option<pb::Credential>,
@@ -79,6 +79,7 @@ fn fill_spend(
         holder: beneficiary.to_owned(),
     });
     if med_type.is_empty() {
-        *med_type = if institution.starts_with('P') { PHARMACY } else { OUTPATIENT }.to_owned();
+        *med_type =
+            if institution.starts_with('P') { PHARMACY_MED_TYPE } else { OUTPATIENT_MED_TYPE }.to_owned();
     }
 }

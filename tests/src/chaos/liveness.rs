@@ -8,7 +8,7 @@ use client::Client;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant, SystemTime};
-use testbed::history::Expect;
+use testbed::history::ExpectedAnswer;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use workload::{Family, Revision, credit, pharmacy, transaction};
@@ -67,7 +67,7 @@ impl Nemesis {
         let Family { beneficiary, area, .. } = &self.scenario.fixture.families[1];
         let bill = format!("L{}", recorder.history.sent());
         let request = Revision::first(beneficiary, pharmacy(area), bill, 1).into_request();
-        let op = recorder.history.begin(transaction(request), Expect::Done);
+        let op = recorder.history.begin(transaction(request), ExpectedAnswer::Done);
         while !recorder.history.is_answered(op) {
             sleep(RETRY_BACKOFF).await;
             recorder.resend(op).await.ok();
@@ -91,7 +91,7 @@ impl Nemesis {
                 while !is_over.load(Ordering::Relaxed) {
                     let request = || credit(&family.donor, family.donor_area, 1, SystemTime::now());
                     let ops: Vec<_> = (0..BULK_BATCH_SIZE)
-                        .map(|_| history.begin(transaction(request()), Expect::Done))
+                        .map(|_| history.begin(transaction(request()), ExpectedAnswer::Done))
                         .collect();
                     history.resolve(&client, &ops).await.unwrap_or_else(|error| panic!("a batch: {error}"));
                 }

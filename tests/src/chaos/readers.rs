@@ -10,7 +10,7 @@ use rand::RngExt;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use testbed::checker::ReadTime;
+use testbed::checker::TimedRead;
 use testbed::history::History;
 use tokio::task::AbortHandle;
 
@@ -61,7 +61,7 @@ impl Readers {
                 // answers after each fault.
                 if let Ok((node, index, value)) = read {
                     let returned = history.elapsed();
-                    let time = ReadTime { invoked, returned, index };
+                    let time = TimedRead { invoked, returned, index };
                     reads.lock().push(ObservedRead { node, time, value });
                 }
                 tokio::time::sleep(READ_INTERVAL).await;

@@ -23,8 +23,8 @@ use rand::seq::IndexedRandom;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, UNIX_EPOCH};
-use testbed::checker::ReadTime;
-use testbed::history::{Attempt, Expect, Op};
+use testbed::checker::TimedRead;
+use testbed::history::{Attempt, ExpectedAnswer, Op};
 use workload::Request;
 
 /// The timeout of most calls.
@@ -143,7 +143,7 @@ impl SimClients {
             return false;
         };
 
-        let time = ReadTime { invoked, returned: self.trace.now(), index };
+        let time = TimedRead { invoked, returned: self.trace.now(), index };
         note!(self.trace, "read by {id} at {index}");
         let read = ObservedRead { node: id, time, value };
         self.trace.history(|history| history.reads.push(read));
@@ -163,7 +163,7 @@ impl SimClients {
     /// Records a transaction before it is first sent.
     pub fn begin(&self, transaction: v1::Transaction) -> usize {
         self.trace.history(|history| {
-            history.ops.push(Op::new(transaction, Expect::Done));
+            history.ops.push(Op::new(transaction, ExpectedAnswer::Done));
             history.ops.len() - 1
         })
     }

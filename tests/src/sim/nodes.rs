@@ -17,9 +17,9 @@ use crate::sim::trace::Trace;
 use ledger::Stamp;
 use node::console::ConsoleSettings;
 use node::host::clock::Clock;
-use node::offline::data_dir::Expected;
+use node::offline::data_dir::ExpectedDirState;
 use node::raft::consensus::Role;
-use node::raft::{Instance, Member, NodeId};
+use node::raft::{DataDirId, Member, NodeId};
 use node::{Node, Settings};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -70,7 +70,7 @@ pub struct SimNode {
     /// Flipped bits that may have been on the disk at the last start. The node may find them much later.
     pub flips: Vec<FlippedBit>,
     /// The id of its first data directory.
-    instance: Instance,
+    instance: DataDirId,
     /// Changes when the disk is lost or replaced by a copy.
     disk_id: u64,
     /// An older copy of its files.
@@ -173,7 +173,7 @@ impl SimNodes {
             down_until: None,
             damaged: false,
             flips: Vec::new(),
-            instance: Instance::default(),
+            instance: DataDirId::default(),
             disk_id: 0,
             old_copy: None,
             is_declared_copy: false,
@@ -232,7 +232,7 @@ impl SimNodes {
 
             if !sim_node.lost_data && !sim_node.folder.join("VERSION").exists() {
                 // The power was cut while the directory was created, so no other node knows its id.
-                sim_node.instance = Instance::default();
+                sim_node.instance = DataDirId::default();
             }
             sim_node.is_repairing |= !sim_node.flips.is_empty();
             sim_node.flips.retain(|flip| flip.is_in(&sim_node.folder));
@@ -294,7 +294,7 @@ impl SimNodes {
                 let covered = node.state().journal_read(u64::MAX, 0).map_or(0, |page| page.covered);
                 sim_node.journal_gap_end = covered.max(node.state().applied().index());
             }
-            if sim_node.instance == Instance::default() {
+            if sim_node.instance == DataDirId::default() {
                 sim_node.instance = node.member(String::new(), String::new()).instance;
             }
             sim_node.is_declared_copy = false;
@@ -315,11 +315,11 @@ impl SimNodes {
             clock: sim_node.clock.clone(),
             tick_interval: Duration::from_millis(500),
             expected: if sim_node.is_declared_copy {
-                Expected::Copied
-            } else if sim_node.instance == Instance::default() || sim_node.lost_data {
-                Expected::New
+                ExpectedDirState::Copied
+            } else if sim_node.instance == DataDirId::default() || sim_node.lost_data {
+                ExpectedDirState::New
             } else {
-                Expected::Existing
+                ExpectedDirState::Existing
             },
             moved: Vec::new(),
             keyring: None,

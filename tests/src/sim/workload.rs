@@ -8,7 +8,7 @@ use node::wire;
 use rand::RngExt;
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use workload::{Family, Kind, Mix, Plan, Request, Revision, Traffic, TrafficProfile};
+use workload::{Family, Kind, Plan, Request, RequestMix, Revision, Traffic, TrafficProfile};
 
 const AREAS: [&str; 4] = ["320500", "410100", "370100", "340100"];
 /// The number of families. It is small, so that their transactions conflict.
@@ -91,7 +91,7 @@ impl Workload {
         let families = FAMILIES;
         let plan = Plan { areas, families, credit: CREDIT_FEN, quota: QUOTA_FEN, account_ratio: 0.5, seed };
         let profile = TrafficProfile {
-            mix: Mix(mix.to_vec()),
+            mix: RequestMix(mix.to_vec()),
             max_amount: 80_000,
             all_or_nothing_ratio: 0.25,
             unusual_ratio: 0.4,

@@ -6,7 +6,7 @@ use crate::storage::driver::{self, NODE, Storage, apply, log_settings, ready, st
 use crate::storage::script::Script;
 use node::host;
 use node::host::fault::Fault;
-use node::offline::data_dir::{DataDir, Expected};
+use node::offline::data_dir::{DataDir, ExpectedDirState};
 use node::raft::log::LogStore;
 use node::state::{State, StateSettings};
 use openraft::storage::RaftLogStorage;
@@ -65,7 +65,7 @@ fn silent<T>(what: String) -> Result<T, CheckError> {
 
 /// Opens a storage as a node does.
 pub fn open(path: &Path) -> Result<Storage, Fault> {
-    let dir = DataDir::open_for(path, NODE, Expected::New)?;
+    let dir = DataDir::open_for_node(path, NODE, ExpectedDirState::New)?;
     let state = State::open(path, StateSettings { cluster: dir.cluster(), ..state_settings() })?;
     let log = LogStore::open(&path.join("log"), NODE, log_settings())?;
     Ok(Storage { dir, state, log })

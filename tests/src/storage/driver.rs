@@ -4,7 +4,7 @@ use crate::storage::crash_host::{CrashHost, FaultFreeHost, SavedVote};
 use crate::storage::script::Script;
 use futures::FutureExt;
 use node::host;
-use node::offline::data_dir::{DataDir, Expected};
+use node::offline::data_dir::{DataDir, ExpectedDirState};
 use node::raft::log::{LogSettings, LogStore};
 use node::raft::types::TypeConfig;
 use node::state::{Entry, LogId, State, StateSettings};
@@ -104,7 +104,8 @@ impl<'a> StorageDriver<'a> {
 
     fn open(&mut self) {
         let _host = host::enter(self.crash_host.clone());
-        let dir = DataDir::open_for(&self.root, NODE, Expected::New).expect("the directory opens");
+        let dir =
+            DataDir::open_for_node(&self.root, NODE, ExpectedDirState::New).expect("the directory opens");
         dir.set_cluster(CLUSTER_ID).expect("it belongs to the cluster");
         let state = State::open(&self.root, state_settings()).expect("the state opens");
         let log = LogStore::open(&self.root.join("log"), NODE, log_settings()).expect("the log opens");

@@ -94,7 +94,7 @@ async fn start(data_dir: &Path, clock: Clock) -> (Node, u64) {
         clock,
         // The history has ticks of its own.
         tick_interval: Duration::MAX,
-        expected: node::offline::data_dir::Expected::New,
+        expected: node::offline::data_dir::ExpectedDirState::New,
         moved: Vec::new(),
         keyring: None,
         seals_from: None,

@@ -2,7 +2,7 @@
 
 use super::bridge::Bridge;
 use super::parties::Obstacle;
-use super::store::{Adjustment, Scan, Store};
+use super::store::{AdjustmentConsent, Scan, Store};
 use super::survey::{Reading, read_accounts};
 use crate::error::{BridgeError, Exit, Result};
 use futures::StreamExt;
@@ -18,7 +18,7 @@ pub enum Balances {
 
 /// The changes of balances, in fen.
 #[derive(Default)]
-struct Sums {
+struct AdjustmentTotals {
     accounts: u64,
     added: i64,
     taken: i64,
@@ -34,7 +34,8 @@ pub async fn ensure_adjustments_approved(
     balances: Balances,
     has_begun: bool,
 ) -> Result<()> {
-    let Sums { accounts, added, taken, has_unseen } = add_up(bridge, store, has_begun).await?;
+    let AdjustmentTotals { accounts, added, taken, has_unseen } =
+        total_adjustments(bridge, store, has_begun).await?;
     if accounts == 0 || balances == Balances::Adjust && !has_unseen {
         return approve_shown(store);
     }
@@ -52,12 +53,12 @@ pub async fn ensure_adjustments_approved(
 }
 
 /// Adds up the changes that need consent, and notes those of new accounts as shown.
-async fn add_up(bridge: &Bridge, store: &mut Store, has_begun: bool) -> Result<Sums> {
-    let mut sums = Sums::default();
+async fn total_adjustments(bridge: &Bridge, store: &mut Store, has_begun: bool) -> Result<AdjustmentTotals> {
+    let mut sums = AdjustmentTotals::default();
     let mut scan = Scan::default();
     while let Some(mut page) = scan.next(store)? {
         page.retain(|(_, record)| match record.adjustment {
-            Some(Adjustment::Approved) if has_begun => false,
+            Some(AdjustmentConsent::Approved) if has_begun => false,
             adjustment => adjustment.is_some() || record.account.has_money() || record.due.is_some(),
         });
         let readings: Vec<Reading> = read_accounts(bridge, store, page)?.collect().await;
@@ -79,7 +80,7 @@ async fn add_up(bridge: &Bridge, store: &mut Store, has_begun: bool) -> Result<S
             let has_past =
                 store.tables()?.targets(&owner.ids[0], 1)?.iter().any(|next| next.spent_before() != 0);
             let changes = unbooked != 0 || is_new && has_past;
-            let shown = (is_new && changes).then_some(Adjustment::Shown(unbooked));
+            let shown = (is_new && changes).then_some(AdjustmentConsent::Shown(unbooked));
             if changes && (is_new || !has_begun) {
                 sums.accounts += 1;
                 sums.added += (-unbooked).max(0);
@@ -105,7 +106,7 @@ fn approve_shown(store: &mut Store) -> Result<()> {
     while let Some(page) = scan.next(store)? {
         let mut tables = store.tables()?;
         for (person, mut record) in page {
-            record.adjustment = record.adjustment.map(|_| Adjustment::Approved);
+            record.adjustment = record.adjustment.map(|_| AdjustmentConsent::Approved);
             if record.first_version.take().is_some() || record.adjustment.is_some() {
                 tables.set(&person, Some(&record))?;
             }

@@ -27,7 +27,7 @@ const MAX_CALLS: usize = 8;
 
 /// What the bridge does with applications.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Applications {
+pub enum ApplicationPolicy {
     Fund,
     /// The province leaves mutual aid.
     Decline,
@@ -56,7 +56,7 @@ pub struct Job {
     /// Like `areas`, but for a quota that was funded without an application. Empty once the book has frozen
     /// that quota.
     pub unchecked_in: Vec<String>,
-    pub applications: Applications,
+    pub applications: ApplicationPolicy,
     /// The time by the ledger's clock.
     pub now_ms: u64,
 }
@@ -122,12 +122,12 @@ pub async fn book(parties: &impl Parties, job: &Job) -> Report {
         is_ledger_done &= booking.report.has_debited;
     }
 
-    let remembered = booking.remembered();
+    let remembered = booking.cached_account();
     let has_remembered = remembered.is_some();
-    let mut result = booking.reach_all(remembered).await;
+    let mut result = booking.reach_all_targets(remembered).await;
     if has_remembered && matches!(result, Err(NO_ACCOUNT | Obstacle::ForeignVersion)) {
         // The book may know the account by another id now.
-        result = booking.reach_all(None).await;
+        result = booking.reach_all_targets(None).await;
     }
     if matches!(result, Err(Obstacle::ForeignVersion | Obstacle::SharedAccount))
         && !job.account.has_money()
@@ -159,7 +159,7 @@ pub async fn book(parties: &impl Parties, job: &Job) -> Report {
 impl<P: Parties> Booking<'_, P> {
     /// The book's cached answer. None if the job must read afresh, because it could act on a stale answer
     /// without another call.
-    fn remembered(&self) -> Option<Reported> {
+    fn cached_account(&self) -> Option<Reported> {
         let Job { owner, account, reported, must_read, .. } = self.job;
         let reported = reported.as_ref()?;
         let version = owner.version(reported).ok()?;
@@ -169,7 +169,7 @@ impl<P: Parties> Booking<'_, P> {
             .then(|| reported.clone())
     }
 
-    fn note(&mut self, reported: Reported) {
+    fn note_reported_account(&mut self, reported: Reported) {
         let previous = self.report.reported.as_ref().or(self.job.reported.as_ref());
         self.report.has_gone_back |=
             previous.is_some_and(|previous| reported.position() < previous.position());
@@ -180,12 +180,12 @@ impl<P: Parties> Booking<'_, P> {
         self.job.owner.version(self.report.reported.as_ref().ok_or(NO_ACCOUNT)?)
     }
 
-    async fn reach_all(&mut self, remembered: Option<Reported>) -> Result<(), Obstacle> {
+    async fn reach_all_targets(&mut self, remembered: Option<Reported>) -> Result<(), Obstacle> {
         let job = self.job;
         match remembered {
-            Some(reported) => self.note(reported),
+            Some(reported) => self.note_reported_account(reported),
             None => match job.owner.find(self.parties).await {
-                Ok(reported) => self.note(reported),
+                Ok(reported) => self.note_reported_account(reported),
                 // An empty account in the ledger needs none in the book.
                 Err(NO_ACCOUNT) if !job.account.has_money() && job.account.applications.is_empty() => {
                     self.report.reached = job.targets.last().map(|target| target.position);
@@ -196,7 +196,7 @@ impl<P: Parties> Booking<'_, P> {
         }
 
         for target in &job.targets {
-            match self.reach(target).await {
+            match self.reach_target(target).await {
                 // The money is not there. Later targets may need less, because the quota has ended since.
                 Ok(()) | Err(INSUFFICIENT_BALANCE) => {}
                 Err(refusal @ Obstacle::Refused(_))
@@ -206,7 +206,7 @@ impl<P: Parties> Booking<'_, P> {
             self.report.reached = Some(target.position);
         }
         let Some(latest) = &job.latest else { return Ok(()) };
-        self.reach(latest).await?;
+        self.reach_target(latest).await?;
         let position = self.version()?.position;
         if position <= latest.position {
             Ok(())
@@ -219,7 +219,7 @@ impl<P: Parties> Booking<'_, P> {
     }
 
     /// Calls the book until it shows a target, or has gone past it.
-    async fn reach(&mut self, target: &Target) -> Result<(), Obstacle> {
+    async fn reach_target(&mut self, target: &Target) -> Result<(), Obstacle> {
         for _ in 0..MAX_CALLS {
             let version = self.version()?;
             if version.position > target.position {
@@ -228,7 +228,7 @@ impl<P: Parties> Booking<'_, P> {
             let Some((action, amount)) = next_call(&version, target) else { return Ok(()) };
             self.check_account_history(target)?;
             let application = frozen_application(&version, target);
-            let mut call = self.prepare(&version, target, action, amount, application);
+            let mut call = self.correction_call(&version, target, action, amount, application);
             if let Some(entry) = &target.entry
                 && entry.action == action
                 && entry.amount == amount
@@ -254,7 +254,7 @@ impl<P: Parties> Booking<'_, P> {
     /// book has already seen the correction's reference and ignores the call. The next reference derives from
     /// this version, so it is new.
     async fn set_version(&mut self, target: &Target) -> Result<(), Obstacle> {
-        let mut call = self.prepare(&self.version()?, target, Action::Freeze, 0, None);
+        let mut call = self.correction_call(&self.version()?, target, Action::Freeze, 0, None);
         call.reference = correction_reference(&[&call.version, &self.job.now_ms.to_string()]);
         self.call(&call).await
     }
@@ -284,14 +284,14 @@ impl<P: Parties> Booking<'_, P> {
         }
         self.call_towards(
             target,
-            self.prepare(version, target, Action::Freeze, free, frozen_application(version, target)),
+            self.correction_call(version, target, Action::Freeze, free, frozen_application(version, target)),
         )
         .await
     }
 
     /// Builds a call with a correction reference. The reference stays the same while the account's version
     /// does, so a book that fails to report its changes is not charged repeatedly.
-    fn prepare(
+    fn correction_call(
         &self,
         version: &Version,
         target: &Target,
@@ -330,7 +330,7 @@ impl<P: Parties> Booking<'_, P> {
     async fn call_towards(&mut self, target: &Target, call: Call) -> Result<(), Obstacle> {
         let job = self.job;
         if call.action == Action::Freeze && self.is_for_new_quota(target) {
-            self.apply(call, &job.unchecked_in).await
+            self.call_as_application(call, &job.unchecked_in).await
         } else {
             self.call(&call).await
         }
@@ -338,7 +338,7 @@ impl<P: Parties> Booking<'_, P> {
 
     /// Sends the call as an application, so that the book checks area, block and floor. After a merger of
     /// areas, it tries both codes.
-    async fn apply(&mut self, call: Call, areas: &[String]) -> Result<(), Obstacle> {
+    async fn call_as_application(&mut self, call: Call, areas: &[String]) -> Result<(), Obstacle> {
         let mut call = Call { is_application: true, area: areas.first().cloned(), ..call };
         let result = self.call(&call).await;
         if areas.len() < 2 || result != Err(Obstacle::Refused(DeclineReason::Other)) {
@@ -362,7 +362,7 @@ impl<P: Parties> Booking<'_, P> {
         if decision == Decision::Done && figures.version == call.version {
             self.report.done.push(call.action);
         }
-        self.note(Reported { id: call.person.clone(), figures });
+        self.note_reported_account(Reported { id: call.person.clone(), figures });
         match decision {
             _ if has_moved => Ok(()),
             Decision::Done => Err(Obstacle::NoEffect),
@@ -405,7 +405,7 @@ impl<P: Parties> Booking<'_, P> {
         };
         let decline = |reason| Ok(Some(LedgerRequest::Decline(application.id.clone(), reason)));
         let latest = match (booked, &job.latest) {
-            _ if job.applications == Applications::Decline => return decline(DeclineReason::Other),
+            _ if job.applications == ApplicationPolicy::Decline => return decline(DeclineReason::Other),
             (Err(NO_ACCOUNT), _) => return decline(DeclineReason::AccountUnknown),
             (Err(_), _) => return decline(DeclineReason::AccountBlocked),
             (Ok(()), None) => return Ok(None),
@@ -416,9 +416,15 @@ impl<P: Parties> Booking<'_, P> {
         if frozen_application(&version, latest).is_none() {
             let call = Call {
                 reference: funding_reference(&application.id),
-                ..self.prepare(&version, latest, Action::Freeze, application.amount, Some(application))
+                ..self.correction_call(
+                    &version,
+                    latest,
+                    Action::Freeze,
+                    application.amount,
+                    Some(application),
+                )
             };
-            match self.apply(call, &job.areas).await {
+            match self.call_as_application(call, &job.areas).await {
                 Ok(()) => {}
                 Err(Obstacle::Refused(reason)) => return decline(reason),
                 // The application had ended, and a restore of the ledger has opened it again.

@@ -7,7 +7,7 @@ use super::bridge::Bridge;
 use super::version::Version;
 use crate::call::{Action, UNKNOWN_PERSON, reason_name};
 use crate::error::{BridgeError, Exit, Result};
-use crate::examination::{self, AMOUNT, MIN_BALANCE, TestAccount, unsuitable_account};
+use crate::examination::{self, MIN_BALANCE, TEST_AMOUNT_FEN, TestAccount, unsuitable_account};
 use crate::ledger::{check_ledger, ledger_error};
 use crate::settings::{BookSettings, Settings};
 use client::RequestId;
@@ -17,10 +17,11 @@ use program::i18n::Message;
 use program::{message, tr};
 use proto::amount::format_signed;
 
-/// The amount that stays frozen during most calls. Like `AMOUNT`, it exposes rounding through floating point.
-const FROZEN: i64 = 2 * AMOUNT;
+/// The amount that stays frozen during most calls. Like `TEST_AMOUNT_FEN`, it exposes rounding through
+/// floating point.
+const TEST_FROZEN_FEN: i64 = 2 * TEST_AMOUNT_FEN;
 const CONCURRENT_CALLS: usize = 8;
-const EXCEEDED: Decision = Decision::Refused(DeclineReason::BalanceExceeded);
+const BALANCE_EXCEEDED: Decision = Decision::Refused(DeclineReason::BalanceExceeded);
 
 /// Tries everything that the bridge needs, and prints a line for each thing that works or is wrong.
 pub async fn check(
@@ -147,12 +148,12 @@ impl<'a> Examination<'a> {
 
     async fn examine(&mut self, account: &TestAccount, spent: i64) -> Result<()> {
         for &action in Action::ALL {
-            self.set_figures(FROZEN, spent).await?;
+            self.set_figures(TEST_FROZEN_FEN, spent).await?;
             self.try_call(action).await?;
-            self.set_figures(FROZEN, spent).await?;
+            self.set_figures(TEST_FROZEN_FEN, spent).await?;
             self.try_refusals(action).await?;
             self.try_excess_amount(action, spent).await?;
-            self.set_figures(FROZEN, spent).await?;
+            self.set_figures(TEST_FROZEN_FEN, spent).await?;
             self.try_races(action).await?;
         }
         self.try_long_version().await?;
@@ -266,18 +267,18 @@ impl<'a> Examination<'a> {
     /// current version.
     async fn try_call(&mut self, action: Action) -> Result<()> {
         let twice = || message!("/{} books a repeated reference twice", action.word());
-        let call = self.call(action, AMOUNT);
+        let call = self.call(action, TEST_AMOUNT_FEN);
         self.expect_success(&call).await?;
         self.expect_no_change(&call, Decision::Done, twice()).await?;
         self.expect_success(&self.call(Action::Freeze, 0)).await?;
-        let late = Call { reference: call.reference, ..self.call(action, AMOUNT) };
+        let late = Call { reference: call.reference, ..self.call(action, TEST_AMOUNT_FEN) };
         self.expect_no_change(&late, Decision::Done, twice()).await
     }
 
     /// Checks that a call with a wrong expected version changes nothing, and does not use up its reference.
     async fn try_refusals(&mut self, action: Action) -> Result<()> {
         let path = action.word();
-        let call = self.call(action, AMOUNT);
+        let call = self.call(action, TEST_AMOUNT_FEN);
         for expected_version in [String::new(), self.figures.version.to_uppercase()] {
             if expected_version != self.figures.version {
                 let stale = Call { expected_version, ..call.clone() };
@@ -293,20 +294,22 @@ impl<'a> Examination<'a> {
     /// Checks that a call for too much money changes nothing, and succeeds with the same reference once the
     /// money is there.
     async fn try_excess_amount(&mut self, action: Action, spent: i64) -> Result<()> {
-        self.set_figures(FROZEN, spent).await?;
+        self.set_figures(TEST_FROZEN_FEN, spent).await?;
         let (amount, sufficient, fault) = match action {
             Action::Freeze => (
                 self.figures.balance - self.figures.frozen + 1,
                 0,
                 message!("/freeze freezes more than the balance"),
             ),
-            Action::Spend | Action::Unfreeze => {
-                (FROZEN + 1, FROZEN + 1, message!("/{} takes more than is frozen", action.word()))
-            }
+            Action::Spend | Action::Unfreeze => (
+                TEST_FROZEN_FEN + 1,
+                TEST_FROZEN_FEN + 1,
+                message!("/{} takes more than is frozen", action.word()),
+            ),
             Action::GiveBack => return Ok(()),
         };
         let refused = self.call(action, amount);
-        self.expect_no_change(&refused, EXCEEDED, fault).await?;
+        self.expect_no_change(&refused, BALANCE_EXCEEDED, fault).await?;
         if self.figures.version != refused.expected_version {
             return Ok(());
         }

@@ -34,7 +34,7 @@ const UNCOVERED: &str = "UNCOVERED";
 const HEADER: &str = "person,cause,book_frozen,ledger_frozen,book_spent,ledger_spent";
 
 /// True if the book shows a target. It may or may not have frozen money for the application.
-fn shows(figures: &Figures, target: &Target) -> bool {
+fn book_matches_target(figures: &Figures, target: &Target) -> bool {
     let with_application =
         target.total + target.application.as_ref().map_or(0, |application| application.amount);
     figures.spent == target.spent && (figures.frozen == target.total || figures.frozen == with_application)
@@ -64,7 +64,9 @@ fn difference(store: &mut Store, reading: &Reading) -> Result<Option<Difference>
         Ok(reported) => match reading.owner.version(reported) {
             Err(obstacle) => obstacle.to_string(),
             Ok(version) if version.position.index >= next_index => Obstacle::AheadOfLedger.to_string(),
-            Ok(_) if targets.iter().any(|target| shows(&reported.figures, target)) => return Ok(None),
+            Ok(_) if targets.iter().any(|target| book_matches_target(&reported.figures, target)) => {
+                return Ok(None);
+            }
             Ok(_) if reported.figures.is_new() && account.spent != 0 => Obstacle::NewAccount.to_string(),
             Ok(_) if reported.figures.spent != account.spent => "SPENT_DIFFERS".into(),
             Ok(_) if account.is_uncovered && reported.figures.frozen < account.total => UNCOVERED.into(),

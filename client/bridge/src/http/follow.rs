@@ -1,6 +1,6 @@
 //! The loop of the bridge: applies the feed to the store, and runs the jobs that follow from it.
 
-use super::booking::{self, Applications, Report};
+use super::booking::{self, ApplicationPolicy, Report};
 use super::bridge::Bridge;
 use super::parties::Obstacle;
 use super::schedule::{self, Schedule};
@@ -30,8 +30,8 @@ const MIN_FAILED_JOB_TIME: Duration = Duration::from_millis(100);
 /// The longest time for which the loop sleeps while retries wait.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval of the probe of the book, of the slow checks, and of commits.
-const SECOND: Duration = Duration::from_secs(1);
-const RELOAD_PROBES: u64 = 60;
+const UPKEEP_INTERVAL: Duration = Duration::from_secs(1);
+const PROBES_PER_CERT_RELOAD: u64 = 60;
 /// No job starts while the store lags this far behind the ledger: an id may have passed to another person in
 /// the unread part of the feed.
 const MAX_MIRROR_LAG: Duration = Duration::from_secs(30);
@@ -54,7 +54,7 @@ impl MirrorLag {
     }
 }
 
-enum Delivery {
+enum FeedUpdate {
     /// A page, with the last entry that the feed has passed.
     Page(FeedPage, String),
     /// The feed cannot go on at the store's index, because the ledger was restored or lacks that part of its
@@ -116,38 +116,38 @@ impl Bridge {
         for count in 1..=u64::MAX {
             let mut result = self.book.probe().await;
             self.monitor.state.lock().database_up = result.is_ok();
-            if count % RELOAD_PROBES == 0 {
+            if count % PROBES_PER_CERT_RELOAD == 0 {
                 result = self.book.reload_certificates().and(result);
             }
             match result {
                 Ok(()) => self.monitor.record_recovery("book"),
                 Err(error) => self.monitor.record_error("book", &error.for_log().summary()),
             }
-            sleep(SECOND).await;
+            sleep(UPKEEP_INTERVAL).await;
         }
     }
 
-    async fn read_feed(self, mut feed: Feed, ledger_id: String, queue: mpsc::Sender<Result<Delivery>>) {
+    async fn read_feed(self, mut feed: Feed, ledger_id: String, queue: mpsc::Sender<Result<FeedUpdate>>) {
         let mut pace = interval(PAGE_INTERVAL);
         pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             pace.tick().await;
             let delivery = match feed.next().await {
-                Ok(page) if page.events.is_empty() => Ok(Delivery::Page(page, feed.last_entry().into())),
+                Ok(page) if page.events.is_empty() => Ok(FeedUpdate::Page(page, feed.last_entry().into())),
                 // The feed may have moved to a node of another ledger.
                 Ok(page) => match self.ledger.identify().await {
                     Ok(node) if node.ledger == ledger_id => {
-                        Ok(Delivery::Page(page, feed.last_entry().into()))
+                        Ok(FeedUpdate::Page(page, feed.last_entry().into()))
                     }
                     Ok(_) => Err(mirror::other_ledger()),
                     Err(error) => Err(error),
                 },
-                Err(Error::Compacted { .. }) => Ok(Delivery::Gap),
-                Err(_) if feed.lost().is_some() => Ok(Delivery::Gap),
+                Err(Error::Compacted { .. }) => Ok(FeedUpdate::Gap),
+                Err(_) if feed.lost().is_some() => Ok(FeedUpdate::Gap),
                 Err(Error::Rejected { reason: Some(Reason::IndexInFuture), .. }) => Err(store_is_ahead()),
                 Err(error) => Err(ledger_error(error)),
             };
-            let is_last = !matches!(delivery, Ok(Delivery::Page(..)));
+            let is_last = !matches!(delivery, Ok(FeedUpdate::Page(..)));
             if queue.send(delivery).await.is_err() || is_last {
                 return;
             }
@@ -156,7 +156,7 @@ impl Bridge {
 
     /// Lists the accounts if the store needs that. Returns the ledger's status, or none if the task must
     /// wait.
-    async fn prepare(&self, store: &mut Store, task: Task) -> Result<Option<LedgerStatus>> {
+    async fn list_accounts_if_needed(&self, store: &mut Store, task: Task) -> Result<Option<LedgerStatus>> {
         loop {
             let status = self.ledger.status().await?;
             let state = &mut store.state;
@@ -186,7 +186,9 @@ impl Bridge {
     /// Follows the feed and runs jobs until a `PassEnd` occurs. Jobs still running then are aborted, and
     /// their work stays in the store.
     async fn pass(&self, store: &mut Store, task: Task, goal: Option<&LedgerStatus>) -> Result<PassEnd> {
-        let Some(mut status) = self.prepare(store, task).await? else { return Ok(PassEnd::OtherKeeper) };
+        let Some(mut status) = self.list_accounts_if_needed(store, task).await? else {
+            return Ok(PassEnd::OtherKeeper);
+        };
         self.monitor.state.lock().ledger_status = Some(status.clone());
         survey::ensure_taken_over(self, store).await?;
 
@@ -202,7 +204,8 @@ impl Bridge {
             store.state.ledger.clone(),
             sender,
         ));
-        let applications = if self.settings.leaving { Applications::Decline } else { Applications::Fund };
+        let applications =
+            if self.settings.leaving { ApplicationPolicy::Decline } else { ApplicationPolicy::Fund };
         let mut schedule = Schedule::new(self.settings.connections, applications);
         let mut jobs: JoinSet<(String, Report)> = JoinSet::new();
         let started = Instant::now();
@@ -234,11 +237,11 @@ impl Bridge {
                 schedule.finish(&mut tables, &person, report, now_ms)?;
             }
             match delivery {
-                Some(Delivery::Page(page, last_entry)) => {
+                Some(FeedUpdate::Page(page, last_entry)) => {
                     self.apply(&mut tables, &page)?;
                     tables.state.last_entry = last_entry;
                 }
-                Some(Delivery::Gap) => {
+                Some(FeedUpdate::Gap) => {
                     tracing::warn!(
                         "the feed does not go on at the store's index; listing the accounts again"
                     );
@@ -269,8 +272,10 @@ impl Bridge {
             {
                 schedule::check(&mut tables, &person, record)?;
             }
-            schedule
-                .add_checks(&mut tables, if has_slow_checks { self.settings.checks_per_second } else { 0 })?;
+            schedule.schedule_more_rechecks(
+                &mut tables,
+                if has_slow_checks { self.settings.checks_per_second } else { 0 },
+            )?;
             // A hand-back may begin after this deadline, and a later job would undo its calls.
             let is_keeper_certain = task == Task::HandBack || status.now() < debit_deadline(&status);
             if lag.is_small(next_index, &status) && is_keeper_certain {
@@ -278,12 +283,12 @@ impl Bridge {
                     jobs.spawn(self.clone().run(job));
                 }
             }
-            self.publish(&tables, next_index, oldest_event_ms);
+            self.publish_metrics(&tables, next_index, oldest_event_ms);
 
             drop(tables);
             if is_new_second {
                 store.commit()?;
-                next_second = Instant::now() + SECOND;
+                next_second = Instant::now() + UPKEEP_INTERVAL;
             }
         }
     }
@@ -326,7 +331,7 @@ impl Bridge {
     }
 
     /// Shows the state of the store in the metrics.
-    fn publish(&self, tables: &Tables<'_>, next_index: u64, oldest_event_ms: Option<u64>) {
+    fn publish_metrics(&self, tables: &Tables<'_>, next_index: u64, oldest_event_ms: Option<u64>) {
         let counts = &tables.state.counts;
         let mut state = self.monitor.state.lock();
         state.progress = Progress {
@@ -358,5 +363,5 @@ fn has_reached(tables: &Tables<'_>, goal: &LedgerStatus, oldest_event_ms: Option
         && state.fast_rounds == 0
         && state.counts.checks == 0
         && state.counts.delayed == 0
-        && oldest_event_ms.is_none_or(|oldest| oldest > millis(goal.time + SECOND))
+        && oldest_event_ms.is_none_or(|oldest| oldest > millis(goal.time + UPKEEP_INTERVAL))
 }

@@ -158,7 +158,7 @@ fn store_listed_account(
     record.offices = by_application(|open| &open.office);
     // The book may have refused the quota to a bridge whose store is lost.
     if row.uncovered || !record.unchecked_in.is_empty() {
-        record.unchecked_in = named([&row.office, &row.area]);
+        record.unchecked_in = non_empty_areas([&row.office, &row.area]);
     }
     record.listed_index = index;
     if record.trouble.take().is_some() {
@@ -171,7 +171,7 @@ fn store_listed_account(
     tables.set(person, Some(&record))
 }
 
-fn named(areas: [&String; 2]) -> Vec<String> {
+fn non_empty_areas(areas: [&String; 2]) -> Vec<String> {
     areas.into_iter().filter(|area| !area.is_empty()).cloned().collect()
 }
 
@@ -190,7 +190,7 @@ pub fn apply(tables: &mut Tables<'_>, page: &FeedPage) -> Result<()> {
 }
 
 /// Edits a person's record for an event, and schedules a job for it.
-fn change(
+fn edit_and_schedule(
     tables: &mut Tables<'_>,
     person: &str,
     time_ms: u64,
@@ -226,8 +226,9 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
     let kind = event.event.as_ref().and_then(|event| event.kind.as_ref());
 
     let party = |person: &str| event.parties.iter().find(|party| party.person == person);
-    let keepers =
-        |person: &str| party(person).map(|party| named([&party.account_office, &party.account_area]));
+    let keepers = |person: &str| {
+        party(person).map(|party| non_empty_areas([&party.account_office, &party.account_area]))
+    };
     let mut funded = None;
     match kind {
         Some(Kind::ApplicationMade(made)) if made.area.starts_with(&province) => {
@@ -239,7 +240,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
                 amount: fen(&made.amount)?,
                 lapses_ms: millis(time_of(made.lapses_at)),
             };
-            change(tables, &made.donor, time_ms, |_, record| {
+            edit_and_schedule(tables, &made.donor, time_ms, |_, record| {
                 record.areas.insert(application.id.clone(), made.area.clone());
                 let merged = party(&made.donor).filter(|donor| !donor.account_office.is_empty());
                 record
@@ -257,7 +258,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
         // The application ends together with the posting, so that no target lies between the two.
         Some(Kind::QuotaFunded(event)) => funded = Some(event.application.as_str()),
         Some(Kind::CoverageSet(set)) if set.area.starts_with(&province) => {
-            change(tables, &set.person, time_ms, |_, record| {
+            edit_and_schedule(tables, &set.person, time_ms, |_, record| {
                 record.account.is_uncovered = !set.covered;
                 Ok(())
             })?;
@@ -267,13 +268,13 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
             Kind::PersonMoved(PersonMoved { person, .. })
             | Kind::PersonEnrolled(PersonEnrolled { person, .. }),
         ) if tables.get(person)?.is_some_and(|record| !record.unchecked_in.is_empty()) => {
-            change(tables, person, time_ms, |_, record| {
+            edit_and_schedule(tables, person, time_ms, |_, record| {
                 record.unchecked_in = keepers(person).unwrap_or_default();
                 Ok(())
             })?;
         }
-        Some(Kind::IdReplaced(ids)) => rename(tables, &ids.former, &ids.person, time_ms)?,
-        Some(Kind::IdFreed(freed)) => change(tables, &freed.person, time_ms, |_, record| {
+        Some(Kind::IdReplaced(ids)) => move_account_to_new_id(tables, &ids.former, &ids.person, time_ms)?,
+        Some(Kind::IdFreed(freed)) => edit_and_schedule(tables, &freed.person, time_ms, |_, record| {
             record.account.lose_id(&freed.id, event.index, Parting::WrongNumber);
             Ok(())
         })?,
@@ -283,7 +284,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
             if joined.account.freed_ids.iter().any(|freed| freed.parting == Parting::WrongNumber) {
                 return Ok(false);
             }
-            part(tables, undone, joined, event.index, time_ms)?;
+            split_joined_account(tables, undone, joined, event.index, time_ms)?;
         }
         // The accounts may have another keeper at the earlier time.
         Some(Kind::TimeSetBack(_)) => return Ok(false),
@@ -307,7 +308,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
             continue;
         }
         let amount = fen(&posting.amount)?;
-        change(tables, &posting.person, time_ms, |tables, record| {
+        edit_and_schedule(tables, &posting.person, time_ms, |tables, record| {
             if funded == Some("") {
                 record.unchecked_in = keepers(&posting.person).unwrap_or_else(|| vec![posting.area.clone()]);
             }
@@ -335,7 +336,7 @@ fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
 fn end_unfunded(tables: &mut Tables<'_>, id: &str, event: &FeedEvent, position: Position) -> Result<()> {
     let Some(donor) = tables.donor(id)? else { return Ok(()) };
     let time_ms = millis(time_of(event.at));
-    change(tables, &donor, time_ms, |tables, record| {
+    edit_and_schedule(tables, &donor, time_ms, |tables, record| {
         let entry = record.account.end_application(id).map(|application| Entry {
             action: Action::Unfreeze,
             amount: application.amount,
@@ -347,10 +348,15 @@ fn end_unfunded(tables: &mut Tables<'_>, id: &str, event: &FeedEvent, position: 
 
 /// Moves an account to a new id. Targets of either id lack the other one's figures, so only the latest one
 /// counts.
-fn rename(tables: &mut Tables<'_>, former_id: &str, person: &str, time_ms: u64) -> Result<()> {
+fn move_account_to_new_id(
+    tables: &mut Tables<'_>,
+    former_id: &str,
+    person: &str,
+    time_ms: u64,
+) -> Result<()> {
     let Some(former) = tables.get(former_id)? else { return Ok(()) };
     tables.set(former_id, None)?;
-    change(tables, person, time_ms, |tables, record| {
+    edit_and_schedule(tables, person, time_ms, |tables, record| {
         record.account.absorb(person, former_id, former.account);
         record.areas.extend(former.areas);
         record.offices.extend(former.offices);
@@ -365,7 +371,7 @@ fn rename(tables: &mut Tables<'_>, former_id: &str, person: &str, time_ms: u64) 
 
 /// Splits a joined account in two. Either account in the book may have received calls for it, so both are
 /// read again.
-fn part(
+fn split_joined_account(
     tables: &mut Tables<'_>,
     undone: &JoinUndone,
     Record { mut account, areas, offices, unchecked_in, .. }: Record,
@@ -383,7 +389,7 @@ fn part(
     }
     tables.set(&undone.person, None)?;
     for (person, account) in [(&undone.person, account), (&undone.other, other)] {
-        change(tables, person, time_ms, |_, record| {
+        edit_and_schedule(tables, person, time_ms, |_, record| {
             *record = Record {
                 account,
                 areas: areas.clone(),

@@ -41,7 +41,7 @@ use program::message;
 use store::Store;
 
 /// The error for a command or an option that only a book with procedures has.
-fn only_with_procedures(what: &str, next: &str) -> BridgeError {
+fn needs_procedures_error(what: &str, next: &str) -> BridgeError {
     BridgeError::new(Exit::Usage, message!("{} is only for a book with procedures", what)).next(next)
 }
 
@@ -49,14 +49,16 @@ fn only_with_procedures(what: &str, next: &str) -> BridgeError {
 pub async fn execute(settings: &Settings, book: &BookSettings, command: Command) -> Result<()> {
     let bridge = || Bridge::new(settings, book);
     match command {
-        Command::Init { .. } => return Err(only_with_procedures("init", "gongji-bridge check --help")),
-        Command::Balances { .. } => return Err(only_with_procedures("balances", "gongji-bridge compare")),
-        Command::ConfirmId { .. } => return Err(only_with_procedures("confirm-id", "gongji-bridge compare")),
+        Command::Init { .. } => return Err(needs_procedures_error("init", "gongji-bridge check --help")),
+        Command::Balances { .. } => return Err(needs_procedures_error("balances", "gongji-bridge compare")),
+        Command::ConfirmId { .. } => {
+            return Err(needs_procedures_error("confirm-id", "gongji-bridge compare"));
+        }
         Command::TakeOver { booked_until: Some(_), .. } => {
-            return Err(only_with_procedures("--booked-until", "gongji-bridge take-over"));
+            return Err(needs_procedures_error("--booked-until", "gongji-bridge take-over"));
         }
         Command::Check { no_failover: true, .. } => {
-            return Err(only_with_procedures("--no-failover", "gongji-bridge check --help"));
+            return Err(needs_procedures_error("--no-failover", "gongji-bridge check --help"));
         }
         Command::Check { account, pay_command, floor, area, closed_account, .. } => {
             let account =

@@ -64,7 +64,7 @@ impl Owner {
     pub fn load(tables: &Tables<'_>, person: &str, account: &LedgerAccount) -> Result<Owner> {
         let mut owner = Owner::new(&tables.state.ledger, person, account);
         for id in owner.ids.iter().chain(owner.lost.iter().map(|lost| &lost.id)) {
-            for loser in tables.losers(id)? {
+            for loser in tables.former_holders(id)? {
                 let Some(record) = tables.get(&loser)? else { continue };
                 for freed in record.account.freed_ids.iter().filter(|freed| freed.id == *id) {
                     let is_wrong_number = freed.parting == Parting::WrongNumber;
@@ -96,15 +96,15 @@ impl Owner {
     }
 
     /// The owner hash, as in a version, of the person who held `id` just before the index `before`.
-    fn name(&self, id: &str, before: u64) -> String {
+    fn owner_hash(&self, id: &str, before: u64) -> String {
         let earlier = self.freeings.iter().filter(|freed| freed.id == id && freed.index < before);
         Version::owner(&self.ledger, id, earlier.map(|freed| freed.index).max())
     }
 
     /// True if the owner hash of a version belongs to this person.
     pub fn has_name(&self, name: &str) -> bool {
-        self.ids.iter().any(|id| self.name(id, u64::MAX) == name)
-            || self.lost.iter().any(|lost| self.name(&lost.id, lost.index) == name)
+        self.ids.iter().any(|id| self.owner_hash(id, u64::MAX) == name)
+            || self.lost.iter().any(|lost| self.owner_hash(&lost.id, lost.index) == name)
     }
 
     /// Finds the account in the book, under whichever id it is in use. Fails if it may be somebody else's.
@@ -156,7 +156,7 @@ impl Owner {
                 && let Some(other) = read(parties, id).await?
                 && !own.is_some_and(|own| own.may_be_same(&other))
                 && other.has_money()
-                && version_owner(&other) == Some(self.name(id, *index))
+                && version_owner(&other) == Some(self.owner_hash(id, *index))
             {
                 return Ok(true);
             }
@@ -192,7 +192,7 @@ impl Owner {
     pub fn version(&self, account: &Reported) -> std::result::Result<Version, Obstacle> {
         let figures = &account.figures;
         if figures.version.is_empty() {
-            return Ok(Version::opening(self.name(&account.id, u64::MAX), figures));
+            return Ok(Version::from_opening_figures(self.owner_hash(&account.id, u64::MAX), figures));
         }
         let version = Version::parse(&figures.version)
             .filter(|version| self.has_name(&version.owner))

@@ -3,10 +3,10 @@
 //! An account has one job at a time, so its calls come in order. Each job takes one connection to the book.
 
 use super::account::Target;
-use super::booking::{Applications, Job, Report};
+use super::booking::{ApplicationPolicy, Job, Report};
 use super::owner::Owner;
 use super::parties::Obstacle;
-use super::store::{Adjustment, Due, FirstVersion, Lane, Record, Tables, Trouble};
+use super::store::{AdjustmentConsent, Due, FirstVersion, Lane, Record, Tables, Trouble};
 use super::version::{Position, Version};
 use crate::error::Result;
 use std::collections::HashMap;
@@ -22,7 +22,7 @@ const ESTABLISHED_AGE_MS: u64 = 86_400_000;
 
 /// The state of a record when its job was started.
 #[derive(Clone, Debug)]
-struct Started {
+struct JobStartState {
     lane: Lane,
     revision: u64,
     freed_index: Option<u64>,
@@ -35,12 +35,12 @@ struct Started {
 #[derive(Debug)]
 pub struct Schedule {
     connections: usize,
-    applications: Applications,
-    running: HashMap<String, Started>,
+    applications: ApplicationPolicy,
+    running: HashMap<String, JobStartState>,
 }
 
 impl Schedule {
-    pub fn new(connections: usize, applications: Applications) -> Schedule {
+    pub fn new(connections: usize, applications: ApplicationPolicy) -> Schedule {
         Schedule { connections, applications, running: HashMap::new() }
     }
 
@@ -84,7 +84,7 @@ impl Schedule {
                         && owner.has_name(&first.owner)
                         && first.seen_ms + ESTABLISHED_AGE_MS <= now_ms
                 });
-                let started = Started {
+                let started = JobStartState {
                     lane,
                     revision: record.revision,
                     freed_index: account.freed_index,
@@ -103,7 +103,7 @@ impl Schedule {
                     reported: record.reported,
                     must_read: lane == Lane::Check || record.trouble.is_some(),
                     is_established,
-                    may_adjust: record.adjustment == Some(Adjustment::Approved),
+                    may_adjust: record.adjustment == Some(AdjustmentConsent::Approved),
                     areas,
                     unchecked_in: record.unchecked_in,
                     applications: self.applications,
@@ -125,7 +125,7 @@ impl Schedule {
     ) -> Result<()> {
         let started = self.running.remove(person).expect("only a job that was started ends");
         if report.has_gone_back {
-            check_all(tables);
+            schedule_full_recheck(tables);
         }
         // The person may have got another id meanwhile.
         let Some(mut record) = tables.get(person)? else { return Ok(()) };
@@ -189,7 +189,7 @@ impl Schedule {
 
     /// Schedules more accounts to be read again: enough to keep the connections busy during a fast round, and
     /// otherwise `slow_count`.
-    pub fn add_checks(&self, tables: &mut Tables<'_>, slow_count: usize) -> Result<()> {
+    pub fn schedule_more_rechecks(&self, tables: &mut Tables<'_>, slow_count: usize) -> Result<()> {
         let room = (2 * self.connections).max(slow_count).saturating_sub(tables.state.counts.checks as usize);
         let count = if tables.state.fast_rounds > 0 { room } else { slow_count.min(room) };
         if count == 0 {
@@ -231,7 +231,7 @@ pub fn check(tables: &mut Tables<'_>, person: &str, mut record: Record) -> Resul
 }
 
 /// Schedules all accounts to be read again at full speed, because the book has lost calls.
-fn check_all(tables: &mut Tables<'_>) {
+fn schedule_full_recheck(tables: &mut Tables<'_>) {
     let state = &mut *tables.state;
     if state.fast_rounds == 0 {
         tracing::warn!("the book has lost calls that it had confirmed; checking all accounts");

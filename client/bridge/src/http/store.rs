@@ -78,7 +78,7 @@ pub struct FirstVersion {
 
 /// The operator's consent, given through `take-over`, to charge a person's past payments to a new account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Adjustment {
+pub enum AdjustmentConsent {
     /// The operator has seen this amount.
     Shown(i64),
     Approved,
@@ -100,7 +100,7 @@ pub struct Record {
     pub trouble: Option<Trouble>,
     /// The number of jobs in a row that have met an obstacle.
     pub failures: u32,
-    pub adjustment: Option<Adjustment>,
+    pub adjustment: Option<AdjustmentConsent>,
     /// The area of each open application, by its id.
     pub areas: BTreeMap<String, String>,
     /// The office of each open application, if that office was merged into the application's area.
@@ -400,7 +400,7 @@ impl Tables<'_> {
     }
 
     /// The persons who have lost an id.
-    pub fn losers(&self, id: &str) -> Result<Vec<String>> {
+    pub fn former_holders(&self, id: &str) -> Result<Vec<String>> {
         let mut persons = Vec::new();
         for row in self.losers.range((id, "")..).map_err(store_error)? {
             let (key, _) = row.map_err(store_error)?;

@@ -6,8 +6,8 @@ use std::time::Duration;
 const MIN_INTERVAL: Duration = Duration::from_millis(1);
 const MAX_INTERVAL: Duration = Duration::from_secs(1);
 /// The factors for the interval. They balance when about one call in ten is turned away.
-const SLOWER: f64 = 1.1;
-const FASTER: f64 = 0.99;
+const SLOW_DOWN_FACTOR: f64 = 1.1;
+const SPEED_UP_FACTOR: f64 = 0.99;
 
 #[derive(Default)]
 pub struct Throttle {
@@ -29,12 +29,12 @@ impl Throttle {
     /// Notes that a call was turned away.
     pub fn slow_down(&self) {
         let mut interval = self.interval.lock();
-        *interval = interval.mul_f64(SLOWER).clamp(MIN_INTERVAL, MAX_INTERVAL);
+        *interval = interval.mul_f64(SLOW_DOWN_FACTOR).clamp(MIN_INTERVAL, MAX_INTERVAL);
     }
 
     /// Notes that a call was admitted.
     pub fn speed_up(&self) {
         let mut interval = self.interval.lock();
-        *interval = interval.mul_f64(FASTER);
+        *interval = interval.mul_f64(SPEED_UP_FACTOR);
     }
 }

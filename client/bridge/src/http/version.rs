@@ -88,7 +88,7 @@ impl Version {
     }
 
     /// The version of an account that no bridge has called. Its figures count as they are.
-    pub fn opening(owner: String, figures: &Figures) -> Version {
+    pub fn from_opening_figures(owner: String, figures: &Figures) -> Version {
         Version {
             owner,
             position: Position::default(),

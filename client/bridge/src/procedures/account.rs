@@ -83,7 +83,7 @@ impl Coverage {
     }
 
     /// The state after the ledger has reported whether it considers the account covered.
-    pub fn with_ledger(self, is_covered: bool) -> Coverage {
+    pub fn after_ledger_report(self, is_covered: bool) -> Coverage {
         Coverage::new(self.is_covered_in_book(), is_covered)
     }
 
@@ -280,7 +280,7 @@ impl Account {
         self.amount = listed.total;
         self.not_frozen = (listed.total - frozen).clamp(0, listed.available);
         self.debit_index = if listed.available > 0 { index } else { 0 };
-        self.coverage = self.coverage.with_ledger(!listed.is_uncovered);
+        self.coverage = self.coverage.after_ledger_report(!listed.is_uncovered);
         if listed.is_uncovered && self.calls.iter().any(|call| call.application().is_none()) {
             // The account may be uncovered because of an imported quota, whose freeze is still queued.
             self.coverage = Coverage::Stopped;

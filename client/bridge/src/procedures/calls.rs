@@ -21,7 +21,7 @@ use std::time::Duration;
 /// person.
 const MAX_CALLS: usize = 1_000;
 /// The time after which PostgreSQL cancels a call while the transaction holds the rows of other persons.
-const SHARED_TIMEOUT: Duration = Duration::from_secs(1);
+const BATCHED_CALL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The answer to a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,7 +105,7 @@ fn decline_waiting(
 /// Takes out the calls that need not be made.
 pub fn prune(plan: &mut Plan, cursor: &mut Cursor) {
     for account in plan.accounts.values_mut() {
-        account.net_refused_freeze(|| cursor.new_reference("gongji:N", cursor.as_of()));
+        account.net_refused_freeze(|| cursor.new_reference("gongji:N", cursor.reflected_index()));
         if cursor.phase != Phase::Following {
             decline_waiting(account, &mut plan.applications, DeclineReason::Other);
         }
@@ -182,7 +182,7 @@ pub async fn make(
     }
 
     // The server must give up before the bridge does, so that it can say which call it was.
-    let limit = if persons.len() == 1 { timeout * 3 / 4 } else { SHARED_TIMEOUT.min(timeout / 2) };
+    let limit = if persons.len() == 1 { timeout * 3 / 4 } else { BATCHED_CALL_TIMEOUT.min(timeout / 2) };
     set_statement_timeout(database, limit).await?;
     let mut answers = send(database, &rows).await?.into_iter();
     set_statement_timeout(database, timeout).await?;

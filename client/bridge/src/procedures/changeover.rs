@@ -1,8 +1,8 @@
 //! Takes the accounts over from the ledger, and hands them back. Each command may be killed, and run again.
 
 use super::bridge::{Bridge, with_keep_alive};
-use super::comeback::{self, Comeback};
-use super::cursor::{Cursor, outside_since, partly_booked};
+use super::comeback::{self, ComebackOutcome};
+use super::cursor::{Cursor, last_changeover_ms, partly_booked};
 use super::database::Connection;
 use super::follow::follow;
 use super::listing::{self, Purpose};
@@ -77,10 +77,10 @@ pub async fn take_over(bridge: &Bridge, start: StartingPoint) -> Result<String> 
     // A running bridge may have moved the cursor since the status was read.
     status.index = with_keep_alive(&mut database, bridge.ledger.status()).await?.index;
     let comeback = comeback::follow(&bridge.ledger, &mut database, &mut cursor, &status).await?;
-    if comeback == Comeback::Corrected {
+    if comeback == ComebackOutcome::Corrected {
         cursor.phase = Phase::Following;
     } else if start == StartingPoint::Again && restore::can_correct(&cursor, &status) {
-        restore::correct_again(&bridge.ledger, &mut database, &mut cursor, &status).await?;
+        restore::force_correction(&bridge.ledger, &mut database, &mut cursor, &status).await?;
     } else if start == StartingPoint::Again || matches!(cursor.phase, Phase::New | Phase::HandedBack) {
         import_accounts(bridge, &mut database, &mut cursor, &status, start).await?;
     } else if cursor.phase == Phase::Inside {
@@ -132,7 +132,7 @@ async fn import_accounts(
     store::check_no_events_from(database, next).await?;
     cursor.join(status);
     cursor.phase = Phase::Following;
-    cursor.outside_since = outside_since(status);
+    cursor.outside_since = last_changeover_ms(status);
     cursor.taken_index = index;
     cursor.next_index = next;
     cursor.corrected_index = 0;
@@ -177,7 +177,7 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
         let mut batch =
             Batch::load(&mut database, &[], &Vec::from_iter(persons.iter().map(String::as_str))).await?;
         for account in batch.plan.accounts.values_mut() {
-            account.spend(account.amount, &cursor.new_reference("gongji:H", cursor.as_of()));
+            account.spend(account.amount, &cursor.new_reference("gongji:H", cursor.reflected_index()));
         }
         batch.save(&mut database).await?;
         if cursor.phase != Phase::HandedBack {

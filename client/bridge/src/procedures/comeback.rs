@@ -5,7 +5,7 @@
 //! by its difference to the ledger's list, as after a restore.
 
 use super::bridge::with_keep_alive;
-use super::cursor::{Cursor, outside_since};
+use super::cursor::{Cursor, last_changeover_ms};
 use super::database::{Connection, Parameter};
 use super::restore;
 use crate::error::Result;
@@ -13,7 +13,7 @@ use crate::keeping::{is_externally_held_again, may_have_credited};
 use crate::ledger::{Ledger, LedgerStatus};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Comeback {
+pub enum ComebackOutcome {
     /// The accounts have not become externally held again since the changeover that the tables record.
     None,
     Corrected,
@@ -27,24 +27,24 @@ pub async fn follow(
     database: &mut Connection,
     cursor: &mut Cursor,
     status: &LedgerStatus,
-) -> Result<Comeback> {
+) -> Result<ComebackOutcome> {
     let changeover_ms = cursor.outside_since.cast_unsigned();
     if !with_keep_alive(database, is_externally_held_again(ledger, status, changeover_ms)).await? {
-        return Ok(Comeback::None);
+        return Ok(ComebackOutcome::None);
     }
     let mut moved = cursor.clone();
-    moved.outside_since = outside_since(status);
+    moved.outside_since = last_changeover_ms(status);
     let unread = cursor.next_index.cast_unsigned();
     if cursor.check_ledger(status).is_err()
         || !restore::can_correct(&moved, status)
         || has_read_credit(database, cursor).await?
         || with_keep_alive(database, may_have_credited(ledger, status, unread)).await?
     {
-        return Ok(Comeback::NeedsOperator);
+        return Ok(ComebackOutcome::NeedsOperator);
     }
     *cursor = moved;
-    restore::correct_again(ledger, database, cursor, status).await?;
-    Ok(Comeback::Corrected)
+    restore::force_correction(ledger, database, cursor, status).await?;
+    Ok(ComebackOutcome::Corrected)
 }
 
 /// True if the tables have a credit that the ledger has made while it kept the accounts, since the take-over.

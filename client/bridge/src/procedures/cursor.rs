@@ -37,7 +37,7 @@ pub struct Cursor {
 }
 
 /// The time of the last changeover, in milliseconds, as the cursor stores it.
-pub fn outside_since(status: &LedgerStatus) -> i64 {
+pub fn last_changeover_ms(status: &LedgerStatus) -> i64 {
     millis(status.since()).cast_signed()
 }
 
@@ -116,7 +116,7 @@ impl Cursor {
     }
 
     /// The log index that `gongji_accounts` reflects.
-    pub fn as_of(&self) -> i64 {
+    pub fn reflected_index(&self) -> i64 {
         (self.next_index - 1).max(self.taken_index)
     }
 
@@ -170,11 +170,14 @@ impl Cursor {
     /// read first.
     pub fn check_ledger(&self, status: &LedgerStatus) -> Result<()> {
         self.check_cluster(if self.is_succeeded_by(status) { &self.cluster } else { &status.cluster })?;
-        if self.as_of() <= status.index {
+        if self.reflected_index() <= status.index {
             return Ok(());
         }
-        let what =
-            message!("the tables are at index {}, but the ledger ends at {}", self.as_of(), status.index);
+        let what = message!(
+            "the tables are at index {}, but the ledger ends at {}",
+            self.reflected_index(),
+            status.index
+        );
         Err(BridgeError::new(Exit::WrongState, what)
             .next(message!("see \"Recover\" in docs/bridge-procedures.md")))
     }

@@ -14,13 +14,13 @@ pub enum Failover {
     Never,
 }
 
-pub fn may_lose_freeze(next: Message) -> BridgeError {
+pub fn not_durable_error(next: Message) -> BridgeError {
     BridgeError::new(Exit::Differs, message!("the database may lose a committed freeze in a crash"))
         .next(next)
 }
 
-fn demand(is_set: bool, setting: &str) -> Result<()> {
-    if is_set { Ok(()) } else { Err(may_lose_freeze(message!("set {setting}", setting))) }
+fn require_setting(is_set: bool, setting: &str) -> Result<()> {
+    if is_set { Ok(()) } else { Err(not_durable_error(message!("set {setting}", setting))) }
 }
 
 /// Fails if the database may forget a freeze.
@@ -46,7 +46,7 @@ pub async fn check_transaction(database: &mut Connection) -> Result<()> {
         return Ok(());
     }
     let value = database.row("SELECT current_setting('synchronous_commit')", &[]).await?.text(0);
-    demand(value != "off", "synchronous_commit = on")?;
+    require_setting(value != "off", "synchronous_commit = on")?;
     let sql = "SELECT relname::text FROM pg_locks JOIN pg_class ON pg_class.oid = relation \
          WHERE pid = pg_backend_pid() AND mode = 'RowExclusiveLock' AND relpersistence = 'u' AND relkind = 'r'";
     let unlogged = database.query(sql, &[]).await?.pop();
@@ -54,7 +54,7 @@ pub async fn check_transaction(database: &mut Connection) -> Result<()> {
 }
 
 fn unsafe_table(dialect: Dialect, table: &str) -> BridgeError {
-    may_lose_freeze(match dialect {
+    not_durable_error(match dialect {
         Dialect::Postgresql => format!("ALTER TABLE {table} SET LOGGED").into(),
         Dialect::Mysql => format!("ALTER TABLE {table} ENGINE = InnoDB").into(),
     })
@@ -65,7 +65,7 @@ async fn check_postgresql(database: &mut Connection) -> Result<bool> {
     let sql = "SELECT current_setting('fsync'), current_setting('synchronous_commit'), \
          current_setting('synchronous_standby_names'), (SELECT COUNT(*) FROM pg_stat_replication)";
     let row = database.row(sql, &[]).await?;
-    demand(row.text(0) == "on", "fsync = on")?;
+    require_setting(row.text(0) == "on", "fsync = on")?;
     let waits_for_standby = row.text(1) != "local" && !row.text(2).is_empty();
     Ok(row.number(3)? > 0 && !waits_for_standby)
 }
@@ -78,13 +78,13 @@ async fn check_mysql(database: &mut Connection) -> Result<bool> {
     let rows = database.query(sql, &[]).await?;
     let variables: BTreeMap<String, String> = rows.iter().map(|row| (row.text(0), row.text(1))).collect();
     let value = |name: &str| variables.get(name).map_or("", String::as_str);
-    demand(
+    require_setting(
         matches!(value("innodb_flush_log_at_trx_commit"), "1" | "3"),
         "innodb_flush_log_at_trx_commit = 1",
     )?;
     // After a crash, the server rolls back what the binary log lacks.
     let has_binary_log = value("log_bin") == "ON";
-    demand(!has_binary_log || value("sync_binlog") == "1", "sync_binlog = 1")?;
+    require_setting(!has_binary_log || value("sync_binlog") == "1", "sync_binlog = 1")?;
     let switches = ["rpl_semi_sync_master_enabled", "rpl_semi_sync_source_enabled", "wsrep_on"];
     let waits_for_replica =
         switches.iter().any(|name| value(name) == "ON") || !value("group_replication_group_name").is_empty();

@@ -9,7 +9,7 @@ use super::database::{Connection, Parameter};
 use super::durability;
 use crate::call::Action::{self, Freeze, GiveBack, Spend, Unfreeze};
 use crate::error::{BridgeError, Exit, Result};
-use crate::examination::{self, AMOUNT, MIN_BALANCE, TestAccount, unsuitable_account};
+use crate::examination::{self, MIN_BALANCE, TEST_AMOUNT_FEN, TestAccount, unsuitable_account};
 use client::RequestId;
 use client::v1::DeclineReason;
 use program::i18n::Message;
@@ -20,7 +20,7 @@ use proto::amount::format_signed;
 const AMOUNT_BITS: u32 = 27;
 /// The reference prefixes of an ordinary call, and of an application, to which blocks and the floor apply.
 const ORDINARY_PREFIX: &str = "gongji:K";
-const APPLICATION: &str = "gongji:A:check";
+const APPLICATION_PREFIX: &str = "gongji:A:check";
 
 fn fault(what: Message) -> BridgeError {
     BridgeError::new(Exit::Differs, what)
@@ -40,7 +40,7 @@ pub async fn examine(
 ) -> Result<()> {
     let mut open = Examination::begin(database, &account.person).await?;
     // A check that was killed may have left its freeze.
-    open.commit_all(Unfreeze).await?;
+    open.commit_max_amount(Unfreeze).await?;
     let balance = open.measure().await?;
     print(tr!(
         "test account: {} yuan; if it has 100 times as much, the book takes fen for yuan",
@@ -51,7 +51,7 @@ pub async fn examine(
         return Err(unsuitable_account(message!("the test account has too little money")));
     }
     if open.measure().await? != balance {
-        return Err(durability::may_lose_freeze(message!(
+        return Err(durability::not_durable_error(message!(
             "keep the book in tables with transactions: a rollback has not undone a freeze"
         )));
     }
@@ -110,7 +110,7 @@ impl<'a> Examination<'a> {
     }
 
     /// Begins a transaction, and freezes or unfreezes as much as the book allows. Returns that amount.
-    async fn take_all(&mut self, action: Action) -> Result<i64> {
+    async fn move_max_amount(&mut self, action: Action) -> Result<i64> {
         self.database.begin().await?;
         let mut sum = 0;
         for amount in (0..AMOUNT_BITS).rev().map(|bit| 1 << bit) {
@@ -125,14 +125,14 @@ impl<'a> Examination<'a> {
         Ok(sum)
     }
 
-    async fn commit_all(&mut self, action: Action) -> Result<()> {
-        self.take_all(action).await?;
+    async fn commit_max_amount(&mut self, action: Action) -> Result<()> {
+        self.move_max_amount(action).await?;
         self.database.commit().await
     }
 
     /// The money that is not frozen.
     async fn measure(&mut self) -> Result<i64> {
-        let free = self.take_all(Freeze).await?;
+        let free = self.move_max_amount(Freeze).await?;
         self.database.roll_back().await?;
         Ok(free)
     }
@@ -144,10 +144,10 @@ impl<'a> Examination<'a> {
             (Freeze, balance),
             (Spend, balance + 1),
             (Unfreeze, balance + 1),
-            (Spend, AMOUNT),
+            (Spend, TEST_AMOUNT_FEN),
             (Freeze, 1),
-            (Unfreeze, balance - AMOUNT + 1),
-            (GiveBack, AMOUNT),
+            (Unfreeze, balance - TEST_AMOUNT_FEN + 1),
+            (GiveBack, TEST_AMOUNT_FEN),
             (Freeze, 1),
             (Unfreeze, balance),
             (Unfreeze, 1),
@@ -187,8 +187,8 @@ impl<'a> Examination<'a> {
     /// An application can take everything above the floor, and no fen more.
     async fn try_floor(&mut self, balance: i64, floor: i64) -> Result<()> {
         self.database.begin().await?;
-        if !self.call(Freeze, balance - floor, APPLICATION).await?
-            || self.call(Freeze, 1, APPLICATION).await?
+        if !self.call(Freeze, balance - floor, APPLICATION_PREFIX).await?
+            || self.call(Freeze, 1, APPLICATION_PREFIX).await?
         {
             return Err(fault(message!("gongji_freeze does not stop an application exactly at the floor")));
         }
@@ -202,12 +202,12 @@ impl<'a> Examination<'a> {
         let calls = [
             (GiveBack, ORDINARY_PREFIX),
             (Unfreeze, ORDINARY_PREFIX),
-            (Freeze, APPLICATION),
+            (Freeze, APPLICATION_PREFIX),
             (Freeze, ORDINARY_PREFIX),
             (Spend, ORDINARY_PREFIX),
         ];
         for (action, prefix) in calls {
-            if self.call(action, AMOUNT, prefix).await? != (prefix == ORDINARY_PREFIX) {
+            if self.call(action, TEST_AMOUNT_FEN, prefix).await? != (prefix == ORDINARY_PREFIX) {
                 return Err(fault(message!(
                     "a closed account must decline applications, and book all other calls"
                 )));
@@ -219,9 +219,9 @@ impl<'a> Examination<'a> {
     /// While everything is frozen, the province's own payment must fail. Afterwards it must work, or it
     /// proves nothing.
     async fn try_frozen_money(&mut self, command: &str, balance: i64) -> Result<()> {
-        self.commit_all(Freeze).await?;
+        self.commit_max_amount(Freeze).await?;
         let paid = examination::pay(command).await;
-        self.commit_all(Unfreeze).await?;
+        self.commit_max_amount(Unfreeze).await?;
         paid?;
         if self.measure().await? < balance {
             return Err(fault(message!("the province's own payment spends frozen money")));

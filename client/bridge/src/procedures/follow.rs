@@ -8,8 +8,8 @@ use super::account::{Account, IdState, Obstacle, TAKE_OVER_PREFIX, Trouble};
 use super::agenda::Agenda;
 use super::bridge::Bridge;
 use super::calls::{self, Made, Outcome};
-use super::comeback::{self, Comeback};
-use super::cursor::{Cursor, outside_since};
+use super::comeback::{self, ComebackOutcome};
+use super::cursor::{Cursor, last_changeover_ms};
 use super::database::Connection;
 use super::inbox::{Inbox, MAX_BATCH_EVENTS};
 use super::outbox::{self, EmptyAccount, Outbox};
@@ -144,10 +144,11 @@ impl Follower<'_> {
             self.outbox = Outbox::new(ledger, monitor);
             self.cluster.clone_from(&status.cluster);
         }
-        if status.is_externally_held() && outside_since(&status) != cursor.outside_since {
+        if status.is_externally_held() && last_changeover_ms(&status) != cursor.outside_since {
             cursor = Cursor::lock(&mut database, &ledger.province).await?;
             cursor.check_ledger(&status)?;
-            if comeback::follow(ledger, &mut database, &mut cursor, &status).await? == Comeback::NeedsOperator
+            if comeback::follow(ledger, &mut database, &mut cursor, &status).await?
+                == ComebackOutcome::NeedsOperator
             {
                 return Err(plan::missed_hand_back());
             }
@@ -164,17 +165,17 @@ impl Follower<'_> {
     /// Works on one connection to the database, and with one cluster, until the first error.
     async fn session(&mut self, is_done: &impl Fn(&Progress) -> bool) -> Result<SessionEnd> {
         let (database, status, next_index) = self.connect().await?;
-        match self.work(database, &status, next_index, is_done).await {
+        match self.follow_on_connection(database, &status, next_index, is_done).await {
             // A restore or a new changeover ends the feed with an error. The next session handles both.
             Err(error) if error.exit == Exit::WrongState => {
-                let has_changed = has_changed(&status, &self.bridge.ledger.status().await?);
+                let has_changed = cluster_or_keeper_changed(&status, &self.bridge.ledger.status().await?);
                 if has_changed { Ok(SessionEnd::LedgerChanged) } else { Err(error) }
             }
             end => end,
         }
     }
 
-    async fn work(
+    async fn follow_on_connection(
         &mut self,
         mut database: Connection,
         first_status: &LedgerStatus,
@@ -198,7 +199,7 @@ impl Follower<'_> {
                 state.ledger_status.as_ref().unwrap_or(first_status).clone()
             };
             // The feed may have moved to a node of another cluster since the status was read.
-            if has_changed(first_status, &status)
+            if cluster_or_keeper_changed(first_status, &status)
                 || (inbox.has_entries() && ledger.identify().await?.cluster != self.cluster)
             {
                 return Ok(SessionEnd::LedgerChanged);
@@ -218,7 +219,7 @@ impl Follower<'_> {
                     }
                     retried?;
                 }
-                self.survey(&mut database, &status).await?;
+                self.send_pending_requests(&mut database, &status).await?;
                 next_tick = Instant::now() + self.tick;
             }
 
@@ -367,12 +368,16 @@ impl Follower<'_> {
 
         self.outbox.send_new(batch, status);
         self.agenda.note(batch, candidates, &made);
-        report(monitor, batch, &made);
+        record_batch_metrics(monitor, batch, &made);
         Ok(Some(made))
     }
 
     /// Reads the pending work from the tables, and sends the pending requests to the ledger.
-    async fn survey(&mut self, database: &mut Connection, status: &LedgerStatus) -> Result<()> {
+    async fn send_pending_requests(
+        &mut self,
+        database: &mut Connection,
+        status: &LedgerStatus,
+    ) -> Result<()> {
         let cursor = self.lock(database, status).await?;
         let pending = outbox::read_pending(database, &mut self.progress).await?;
         let waiting = Waiting::count(database).await?;
@@ -396,11 +401,11 @@ impl Follower<'_> {
 }
 
 /// True if the cluster or the keeper of the accounts has changed between two moments.
-fn has_changed(earlier: &LedgerStatus, later: &LedgerStatus) -> bool {
+fn cluster_or_keeper_changed(earlier: &LedgerStatus, later: &LedgerStatus) -> bool {
     earlier.cluster != later.cluster || earlier.since() != later.since()
 }
 
-fn report(monitor: &Monitor, batch: &Batch, made: &Made) {
+fn record_batch_metrics(monitor: &Monitor, batch: &Batch, made: &Made) {
     for action in &made.done {
         monitor.calls.get_or_create(&[("procedure", action.word())]).inc();
     }

@@ -29,14 +29,14 @@ impl Plan {
         match change {
             Kind::IdReplaced(ids) => {
                 if ids.joined && !is_listed {
-                    self.save_shares_before_join([&ids.former, &ids.person]);
+                    self.save_pre_join_figures([&ids.former, &ids.person]);
                 }
                 self.move_account(&ids.former, &ids.person, take);
             }
-            Kind::IdFreed(freed) => self.free(&freed.id, &freed.person, index, take),
+            Kind::IdFreed(freed) => self.move_and_free_id(&freed.id, &freed.person, index, take),
             Kind::JoinUndone(undone) => {
                 for id in undone.other_former_ids.iter().chain([&undone.other]) {
-                    self.free(id, &undone.person, index, take);
+                    self.move_and_free_id(id, &undone.person, index, take);
                 }
                 if !is_listed {
                     let spent = spent_by_unjoined(undone, context.province)?;
@@ -62,7 +62,7 @@ impl Plan {
     }
 
     /// Moves everything from an id that a person loses to the person's current id, and marks the id as freed.
-    fn free(&mut self, id: &str, person: &str, index: i64, take: fn(&mut Account) -> Account) {
+    fn move_and_free_id(&mut self, id: &str, person: &str, index: i64, take: fn(&mut Account) -> Account) {
         self.move_account(id, person, take);
         self.move_account(id, person, Account::take_applications);
         self.move_donors(&BTreeMap::from([(id, person)]));
@@ -94,7 +94,7 @@ impl Plan {
     }
 
     /// Remembers what two accounts have before they are joined.
-    pub fn save_shares_before_join(&mut self, ids: [&str; 2]) {
+    pub fn save_pre_join_figures(&mut self, ids: [&str; 2]) {
         for id in ids {
             let account = self.account(id);
             for call in account.calls.iter_mut().filter(|call| call.joined_id.is_empty()) {
@@ -142,7 +142,7 @@ impl Plan {
             }
             Kind::IdFreed(freed) => self.forget_next_holder(&freed.id),
             Kind::JoinUndone(undone) => {
-                self.save_shares_before_join([&undone.person, &undone.other]);
+                self.save_pre_join_figures([&undone.person, &undone.other]);
                 self.rename(&undone.other, &undone.person);
                 for id in undone.other_former_ids.iter().chain([&undone.other]) {
                     self.account(id).id_state = IdState::Freed;

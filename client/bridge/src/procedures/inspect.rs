@@ -46,7 +46,7 @@ pub(super) async fn check(
     });
     durability::check(&mut database, failover).await?;
     let cursor = Cursor::read(&mut database, &bridge.ledger.province).await?;
-    print(tr!("tables: {state}, at index {index}", cursor.phase.word(), cursor.as_of()));
+    print(tr!("tables: {state}, at index {index}", cursor.phase.word(), cursor.reflected_index()));
     check_procedures(&mut database).await?;
     print(tr!("procedures: gongji_freeze, gongji_spend, gongji_give_back, gongji_unfreeze"));
     if let Some(account) = &account {
@@ -188,7 +188,7 @@ pub async fn balances(
         rows.iter().try_for_each(|row| writeln!(file, "{}", row.0.join(","))).map_err(write_error)?;
     }
     file.flush().and_then(|()| fs::rename(&partial, out)).map_err(write_error)?;
-    print(cursor.as_of().to_string());
+    print(cursor.reflected_index().to_string());
 
     if view.rsplit('.').next().is_some_and(|name| name.eq_ignore_ascii_case(BRIDGE_VIEW)) {
         let what =

@@ -207,7 +207,8 @@ impl Listing<'_> {
     /// to `missed` instead.
     async fn note_freed_ids(&mut self, database: &mut Connection, rows: &[BookAccount]) -> Result<()> {
         // A cursor that is ahead of the ledger does not say what the tables have seen.
-        let booked_index = if self.cursor.as_of() <= self.index { self.cursor.as_of() } else { 0 };
+        let booked_index =
+            if self.cursor.reflected_index() <= self.index { self.cursor.reflected_index() } else { 0 };
         let ids = rows.iter().flat_map(|row| &row.freed_ids).map(|freed| freed.id.as_str());
         let mut batch = Batch::load(database, &[], &Vec::from_iter(ids)).await?;
         for row in rows {
@@ -254,7 +255,7 @@ impl Listing<'_> {
                 lapses_at: listed.lapses_at.and_then(|at| SystemTime::try_from(at).ok()),
             };
             let mut reference = funding_reference(id);
-            if self.purpose == Purpose::TakeOverAgain || index <= self.cursor.as_of() {
+            if self.purpose == Purpose::TakeOverAgain || index <= self.cursor.reflected_index() {
                 // The book may know the usual reference from an earlier freeze.
                 reference = format!("{reference}:{}", self.index);
             }

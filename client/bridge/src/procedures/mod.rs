@@ -54,7 +54,7 @@ use std::time::Duration;
 /// The timeout of the statements of `init`, which may index and fill large tables.
 const INIT_TIMEOUT: Duration = Duration::from_secs(3_600);
 
-fn only_by_http(what: &str, next: &str) -> BridgeError {
+fn needs_http_book_error(what: &str, next: &str) -> BridgeError {
     BridgeError::new(Exit::Usage, message!("{} is only for a book by HTTP", what)).next(next)
 }
 
@@ -73,12 +73,12 @@ pub async fn execute(settings: Settings, server: DatabaseSettings, command: Comm
                 "the tables are there; next: gongji-bridge check --account PERSON --pay-command COMMAND"
             ));
         }
-        Command::Compare => return Err(only_by_http("compare", "gongji-bridge balances --help")),
+        Command::Compare => return Err(needs_http_book_error("compare", "gongji-bridge balances --help")),
         Command::Check { area: Some(_), .. } => {
-            return Err(only_by_http("--area", "gongji-bridge check --help"));
+            return Err(needs_http_book_error("--area", "gongji-bridge check --help"));
         }
         Command::TakeOver { adjust_balances: true, .. } => {
-            return Err(only_by_http("--adjust-balances", "gongji-bridge take-over"));
+            return Err(needs_http_book_error("--adjust-balances", "gongji-bridge take-over"));
         }
         Command::Check { account, pay_command, floor, area, closed_account, no_failover } => {
             let account =

@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 const MAX_PENDING_REQUESTS: usize = 2_000;
 /// The time after which a change of coverage is resent if the feed does not show it. The ledger refuses it
 /// below rule level 6.
-const COVERAGE_RETRY: Duration = Duration::from_secs(30);
+const COVERAGE_RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
 /// An account whose debit the ledger has refused, because no money was available.
 #[derive(Clone, Debug)]
@@ -109,7 +109,7 @@ impl Outbox {
 
     /// Sends the requests that the tables have, and forgets the answers for all others.
     pub fn send_pending(&mut self, pending: Vec<LedgerRequest>, status: &LedgerStatus) {
-        if self.coverage_retried_at.elapsed() >= COVERAGE_RETRY {
+        if self.coverage_retried_at.elapsed() >= COVERAGE_RETRY_INTERVAL {
             self.coverage_retried_at = Instant::now();
             self.answered.retain(|request| !is_coverage(request));
         }

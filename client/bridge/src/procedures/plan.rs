@@ -199,7 +199,7 @@ impl Plan {
                 if set.area.starts_with(context.province) && index > context.taken_index =>
             {
                 let account = self.account(&set.person);
-                account.coverage = account.coverage.with_ledger(set.covered);
+                account.coverage = account.coverage.after_ledger_report(set.covered);
             }
             Some(change @ (Kind::IdReplaced(_) | Kind::IdFreed(_) | Kind::JoinUndone(_))) => {
                 self.change_ids(change, index, context)?

@@ -4,7 +4,7 @@
 //! to the ledger's list, which takes back what the ledger has lost and books what the bridge has missed.
 
 use super::bridge::with_keep_alive;
-use super::cursor::{Cursor, outside_since};
+use super::cursor::{Cursor, last_changeover_ms};
 use super::database::{Connection, Parameter};
 use super::listing::{self, Purpose};
 use super::plan::{self, Phase};
@@ -29,7 +29,7 @@ enum Resumption {
     Gone,
 }
 
-async fn resume(ledger: &Ledger, index: i64) -> Result<Resumption> {
+async fn probe_feed_resumption(ledger: &Ledger, index: i64) -> Result<Resumption> {
     let mut feed = ledger.client.feed(Some(index.cast_unsigned()));
     let page = timeout(FEED_TIMEOUT, feed.next()).await;
     match (page, feed.lost()) {
@@ -54,13 +54,14 @@ pub struct Gap {
 
 impl Gap {
     pub async fn find(ledger: &Ledger, cursor: &Cursor, status: &LedgerStatus) -> Result<Gap> {
-        if cursor.as_of() > status.index {
+        if cursor.reflected_index() > status.index {
             return Ok(Gap::default());
         }
-        let first = resume(ledger, cursor.as_of() + 1).await?;
+        let first = probe_feed_resumption(ledger, cursor.reflected_index() + 1).await?;
         let lost_from = if let Resumption::LostFrom(index) = first { Some(index) } else { None };
         let from = cursor.next_index.min(lost_from.unwrap_or(i64::MAX));
-        let second = if from > cursor.as_of() { first } else { resume(ledger, from).await? };
+        let second =
+            if from > cursor.reflected_index() { first } else { probe_feed_resumption(ledger, from).await? };
         Ok(Gap { lost_from, feed_from: (second == Resumption::GoesOn).then_some(from) })
     }
 }
@@ -69,9 +70,9 @@ impl Gap {
 /// another ledger, after another changeover, or while payments from before the take-over are not booked.
 pub fn can_correct(cursor: &Cursor, status: &LedgerStatus) -> bool {
     let has_our_changeover = if status.is_externally_held() {
-        outside_since(status) == cursor.outside_since
+        last_changeover_ms(status) == cursor.outside_since
     } else {
-        outside_since(status) > cursor.outside_since
+        last_changeover_ms(status) > cursor.outside_since
     };
     let is_taken_over =
         cursor.next_index > cursor.taken_index || cursor.corrected_index == cursor.taken_index;
@@ -105,7 +106,7 @@ pub async fn follow(ledger: &Ledger, database: &mut Connection, status: &LedgerS
 }
 
 /// Corrects the accounts because the operator asks for it, whether or not the feed goes on.
-pub async fn correct_again(
+pub async fn force_correction(
     ledger: &Ledger,
     database: &mut Connection,
     cursor: &mut Cursor,

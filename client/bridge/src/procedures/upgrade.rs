@@ -2,7 +2,7 @@
 //! spent.
 
 use super::bridge::with_keep_alive;
-use super::cursor::{Cursor, VERSION, outside_since};
+use super::cursor::{Cursor, VERSION, last_changeover_ms};
 use super::database::{Connection, Parameter};
 use super::listing;
 use super::plan::Phase;
@@ -17,7 +17,7 @@ use client::v1::PostingKind;
 use std::collections::BTreeMap;
 
 /// The effect of a row of `gongji_postings` on what was spent.
-const SPENT: &str = "CASE WHEN kind IN ('SPENT', 'PAID_OUT', 'SENT') THEN amount \
+const SPENT_SQL: &str = "CASE WHEN kind IN ('SPENT', 'PAID_OUT', 'SENT') THEN amount \
      WHEN kind IN ('GIVEN_BACK', 'RECEIVED', 'CREDITED') THEN -amount ELSE 0 END";
 /// The effect of such a row on the money that the book has handed to the ledger.
 const HANDED_OVER_SQL: &str = "CASE kind WHEN 'FUNDED' THEN amount WHEN 'DEBITED' THEN -amount ELSE 0 END";
@@ -54,7 +54,7 @@ pub async fn fill_new_columns(settings: &Settings, database: &mut Connection) ->
         if cursor.has_ledger_of(&status) {
             cursor.ledger.clone_from(&status.ledger);
             if status.is_externally_held() && !is_handed_back {
-                cursor.outside_since = outside_since(&status);
+                cursor.outside_since = last_changeover_ms(&status);
                 load_spent_from_ledger(&ledger, database, &cursor, &status).await?;
             }
         }
@@ -86,7 +86,7 @@ async fn renumber_calls(database: &mut Connection, cursor: &mut Cursor) -> Resul
 async fn derive_from_postings(database: &mut Connection, cursor: &Cursor) -> Result<()> {
     database.script("UPDATE gongji_accounts SET spent = -amount, opening = amount").await?;
     let sums = format!(
-        "(SELECT person, SUM({HANDED_OVER_SQL}) AS handed, SUM({SPENT}) AS booked FROM gongji_postings \
+        "(SELECT person, SUM({HANDED_OVER_SQL}) AS handed, SUM({SPENT_SQL}) AS booked FROM gongji_postings \
          WHERE outside = 1 AND log_index < ? GROUP BY person) AS sums"
     );
     let changes = "SET spent = handed - amount, opening = booked - handed + amount";
@@ -129,11 +129,11 @@ async fn load_spent_from_ledger(
         batch.save(database).await?;
     }
 
-    let from = gap.lost_from.unwrap_or(cursor.as_of() + 1);
+    let from = gap.lost_from.unwrap_or(cursor.reflected_index() + 1);
     let mut since =
         with_keep_alive(database, spent_in_feed(ledger, from.cast_unsigned(), list.index())).await?;
     let sql = format!(
-        "SELECT person, CONCAT(SUM({SPENT})) FROM gongji_postings WHERE outside = 1 AND log_index >= ? AND log_index < ? \
+        "SELECT person, CONCAT(SUM({SPENT_SQL})) FROM gongji_postings WHERE outside = 1 AND log_index >= ? AND log_index < ? \
          GROUP BY person"
     );
     for lost in database.query(&sql, &[from, cursor.next_index].map(Parameter::Number)).await? {

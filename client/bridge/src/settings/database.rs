@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 /// The bits of a file's mode that give rights to all users.
-const OTHERS_MODE: u32 = 0o007;
+const WORLD_ACCESS_BITS: u32 = 0o007;
 
 /// The protocol and the SQL of a database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -59,7 +59,7 @@ impl DatabaseSettings {
     pub fn password(&self) -> Result<Option<String>> {
         let Some(path) = &self.password_file else { return Ok(None) };
         let text = read_text(path)?;
-        if fs::metadata(path).is_ok_and(|file| file.permissions().mode() & OTHERS_MODE != 0) {
+        if fs::metadata(path).is_ok_and(|file| file.permissions().mode() & WORLD_ACCESS_BITS != 0) {
             let error = BridgeError::new(Exit::Usage, message!("everybody may read {}", path.display()));
             return Err(error.next(format!("chmod o= {}", path.display())));
         }

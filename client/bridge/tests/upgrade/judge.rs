@@ -67,5 +67,7 @@ pub async fn assert_books_agree(nation: &Nation, sites: &[Site], families: &[Fam
         site.compare(release).await;
     }
     release.operate(nation, &["audit"]).await;
-    assert_clean(&checker::digests_equal(&nation.cluster.converged().await.expect("all nodes catch up")));
+    assert_clean(&checker::check_digests_equal(
+        &nation.cluster.converged().await.expect("all nodes catch up"),
+    ));
 }

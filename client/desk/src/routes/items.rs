@@ -5,7 +5,7 @@ use crate::desk::Desk;
 use crate::draft::{Typed, check_note};
 use crate::error::{Error, Result, json_response};
 use crate::history;
-use crate::item::{Action, Item, ItemId, LOST, State as ItemState};
+use crate::item::{Action, Item, ItemId, LOST_SEARCH_TERM, State as ItemState};
 use crate::staff::Clerk;
 use crate::store::Search;
 use crate::workflow::Command;
@@ -37,7 +37,7 @@ pub async fn draft(
 ) -> Result<Response> {
     let item = desk.workflow.draft(&maker, typed).await?;
     if item.needs_approval
-        && !desk.credentials().staff.values().any(|clerk| item.entitles(clerk, Action::Approve))
+        && !desk.credentials().staff.values().any(|clerk| item.permits_action(clerk, Action::Approve))
     {
         let text = || {
             tr!(
@@ -106,8 +106,9 @@ pub async fn list(
         }
         (Some("lost"), _) => {
             let from = SystemTime::now().checked_sub(LOST_LISTED_FOR);
-            let mut lost =
-                store.search_all(Search { term: Some(LOST.into()), from, ..Search::default() }).await?;
+            let mut lost = store
+                .search_all(Search { term: Some(LOST_SEARCH_TERM.into()), from, ..Search::default() })
+                .await?;
             lost.retain(|item| item.is_visible_to(&viewer));
             let lost = desk.workflow.with_answers(lost).await?;
             lost.iter()

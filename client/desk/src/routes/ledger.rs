@@ -14,10 +14,10 @@ use std::time::Duration;
 
 const DEADLINE: Duration = Duration::from_secs(10);
 /// The beginnings of the paths that pages ask for.
-const RECORDS: &str = "activity applications areas bills cases cluster decisions holds institutions months offers payments persons \
+const ALLOWED_PATH_PREFIXES: &str = "activity applications areas bills cases cluster decisions holds institutions months offers payments persons \
     policy proofs provinces refunds relations server";
 /// The bulk lists below those paths. No page needs them, so they are blocked.
-const BULK: [&str; 3] = ["accounts", "aid", "book-accounts"];
+const BLOCKED_BULK_PATHS: [&str; 3] = ["accounts", "aid", "book-accounts"];
 /// The list of a whole office that only its supervisors read.
 const SUPERVISORS_ONLY_PATH: &str = "lowered-bills";
 
@@ -29,18 +29,18 @@ pub async fn pass_on(
 ) -> Result<Response> {
     let path = decode(address.path());
     let parts: Vec<&str> = path.split('/').skip(2).collect();
-    let is_record = RECORDS.split_whitespace().any(|record| parts.first() == Some(&record));
-    if !is_record || parts.iter().any(|part| BULK.contains(part)) {
+    let is_record = ALLOWED_PATH_PREFIXES.split_whitespace().any(|record| parts.first() == Some(&record));
+    if !is_record || parts.iter().any(|part| BLOCKED_BULK_PATHS.contains(part)) {
         return Err(Error::not_found());
     }
     if parts.contains(&SUPERVISORS_ONLY_PATH) {
         clerk.require_any(SUPERVISORS)?;
     }
-    identity_number::refuse_in_text(&path)?;
+    identity_number::refuse_number_in_text(&path)?;
     // Skip the page token: a node has made it, and its digits may look like an identity number.
     let parameters = address.query().unwrap_or_default().split('&');
     for parameter in parameters.filter(|parameter| !parameter.starts_with("page_token=")) {
-        identity_number::refuse_in_text(&decode(parameter))?;
+        identity_number::refuse_number_in_text(&decode(parameter))?;
     }
 
     let client = desk.client.on_behalf_of(&clerk.ledger_name()).within(DEADLINE);

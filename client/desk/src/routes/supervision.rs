@@ -12,14 +12,14 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use statement::rankings::{Ranking, Rankings, read_aid};
+use statement::rankings::{RankingKind, Rankings, read_aid};
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 use wire::json::JsonCodec;
 
 const RISK_ROWS: usize = 20;
 /// The most payments that a case lists. Once those are recovered, it lists the next ones.
-const CASE_PARTS: usize = 1_000;
+const MAX_CASE_PAYMENTS: usize = 1_000;
 
 /// A search for items. It is posted, so that nothing typed reaches the log of a proxy.
 #[derive(Deserialize)]
@@ -110,7 +110,7 @@ pub async fn case(
     viewer.require_any(SUPERVISORS)?;
     let month = wire::month_from_proto("month", &month).map_err(|_| malformed_request().at("month"))?;
     let ranking =
-        Ranking::ALL.into_iter().find(|known| known.name() == ranking).ok_or_else(Error::not_found)?;
+        RankingKind::ALL.into_iter().find(|known| known.name() == ranking).ok_or_else(Error::not_found)?;
     let mut parts = Vec::new();
     let mut count = 0;
     let mut total = 0;
@@ -118,7 +118,7 @@ pub async fn case(
         if ranking.row_of(part) == Some(&name) {
             count += 1;
             total += fen;
-            parts.extend((count <= CASE_PARTS).then(|| JsonCodec::of("AidPart").write(part)));
+            parts.extend((count <= MAX_CASE_PAYMENTS).then(|| JsonCodec::of("AidPart").write(part)));
         }
     };
     read_aid(&desk.client.on_behalf_of(&viewer.ledger_name()), month, collect).await?;

@@ -26,10 +26,10 @@ const MAX_SEARCHED_STEPS: usize = 5_000;
 const PURGE_BATCH: usize = 200;
 
 /// The format, and the office of the desk.
-const OWNER: TableDefinition<(), (u32, &str)> = TableDefinition::new("owner");
-const NAME: TableDefinition<(), &str> = TableDefinition::new("name");
+const FORMAT_AND_OFFICE: TableDefinition<(), (u32, &str)> = TableDefinition::new("owner");
+const DESK_NAME: TableDefinition<(), &str> = TableDefinition::new("name");
 /// The number of times that an item was stored.
-const CHANGES: TableDefinition<(), u64> = TableDefinition::new("changes");
+const CHANGE_COUNT: TableDefinition<(), u64> = TableDefinition::new("changes");
 const ITEMS: TableDefinition<u128, &[u8]> = TableDefinition::new("items");
 const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
 const OPEN: TableDefinition<u128, ()> = TableDefinition::new("open");
@@ -92,7 +92,7 @@ impl ItemFile {
     /// Creates the tables of a new file, and refuses that of another desk. Returns the number of its changes.
     fn claim(&self, office: &str) -> FileResult<u64> {
         let transaction = self.database.begin_write()?;
-        if let Some(owner) = transaction.open_table(OWNER)?.insert((), (FORMAT, office))? {
+        if let Some(owner) = transaction.open_table(FORMAT_AND_OFFICE)?.insert((), (FORMAT, office))? {
             let (format, owner) = owner.value();
             if format > FORMAT {
                 return Err(program::tr!("a later version of the program has written it").into());
@@ -120,7 +120,7 @@ impl ItemFile {
     /// The name by which the ledger tells this desk from others of its office. It is made at the first call.
     pub fn name(&self) -> FileResult<String> {
         let transaction = self.database.begin_write()?;
-        let mut table = transaction.open_table(NAME)?;
+        let mut table = transaction.open_table(DESK_NAME)?;
         let stored = table.get(())?.map(|name| name.value().to_owned());
         let name = stored.unwrap_or_else(|| format!("desk-{:08x}", Uuid::now_v7().as_u128() as u32));
         table.insert((), name.as_str())?;
@@ -164,7 +164,7 @@ impl ItemFile {
         }
         add_to_lists(&transaction, item)?;
         let changes = changes_in(&transaction)? + 1;
-        transaction.open_table(CHANGES)?.insert((), changes)?;
+        transaction.open_table(CHANGE_COUNT)?.insert((), changes)?;
         transaction.commit()?;
         // An error is harmless, because the mark may lag behind the store.
         self.mark.write(changes).ok();
@@ -254,7 +254,7 @@ impl ItemFile {
 }
 
 fn changes_in(transaction: &WriteTransaction) -> FileResult<u64> {
-    Ok(transaction.open_table(CHANGES)?.get(())?.map_or(0, |changes| changes.value()))
+    Ok(transaction.open_table(CHANGE_COUNT)?.get(())?.map_or(0, |changes| changes.value()))
 }
 
 fn add_to_lists(transaction: &WriteTransaction, item: &Item) -> FileResult<()> {
@@ -333,7 +333,7 @@ mod tests {
             transaction.delete_table(BY_TERM).expect("deleted");
             transaction.open_table(BY_TERM).expect("a table").insert(("stale", 0), ()).expect("stored");
             let office = Office::Province(32).to_string();
-            let mut owner = transaction.open_table(OWNER).expect("a table");
+            let mut owner = transaction.open_table(FORMAT_AND_OFFICE).expect("a table");
             let former =
                 owner.insert((), (format, office.as_str())).expect("stored").expect("a row").value().0;
             drop(owner);

@@ -14,9 +14,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 const REVOCATIONS: TableDefinition<&[u8], i64> = TableDefinition::new("revocations");
 /// The entries of 0.6.0, which do not distinguish revocations from holds or from entries of unverified lists.
 /// They become holds that only a list issued after the upgrade lifts.
-const UNCLASSIFIED: TableDefinition<&[u8], ()> = TableDefinition::new("revoked");
+const LEGACY_REVOCATIONS: TableDefinition<&[u8], ()> = TableDefinition::new("revoked");
 /// The time of an entry that no list lifts.
-const NEVER: i64 = i64::MAX;
+const NEVER_LIFTED: i64 = i64::MAX;
 
 #[derive(Clone)]
 pub struct Revocations {
@@ -30,8 +30,8 @@ impl Revocations {
     pub fn of(lists: Vec<RevocationList>) -> Revocations {
         let mut entries = BTreeMap::new();
         for list in &lists {
-            list.revoked.iter().for_each(|key| raise(&mut entries, key, NEVER));
-            list.held.iter().for_each(|key| raise(&mut entries, key, list.issued));
+            list.revoked.iter().for_each(|key| raise_lift_time(&mut entries, key, NEVER_LIFTED));
+            list.held.iter().for_each(|key| raise_lift_time(&mut entries, key, list.issued));
         }
         Revocations { lists, entries }
     }
@@ -42,27 +42,27 @@ impl Revocations {
 
     /// Adds the entries from before a reload.
     pub fn keep(&mut self, former: &Revocations) {
-        former.entries.iter().for_each(|(key, from)| self.add_earlier(key, *from));
+        former.entries.iter().for_each(|(key, from)| self.add_unless_lifted(key, *from));
     }
 
     /// Adds an entry, unless the present lists lift it.
-    fn add_earlier(&mut self, key: &[u8], from: i64) {
+    fn add_unless_lifted(&mut self, key: &[u8], from: i64) {
         let lifts = |list: &RevocationList| key.starts_with(&list.issuer) && list.issued >= from;
         if self.contains(key) || !self.lists.iter().any(lifts) {
-            raise(&mut self.entries, key, from);
+            raise_lift_time(&mut self.entries, key, from);
         }
     }
 
     /// Adds the stored entries, and stores the result.
     pub(super) fn merge_with_stored(&mut self, transaction: &WriteTransaction) -> FileResult<()> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs().cast_signed();
-        for entry in transaction.open_table(UNCLASSIFIED)?.iter()? {
-            self.add_earlier(entry?.0.value(), now);
+        for entry in transaction.open_table(LEGACY_REVOCATIONS)?.iter()? {
+            self.add_unless_lifted(entry?.0.value(), now);
         }
-        transaction.delete_table(UNCLASSIFIED)?;
+        transaction.delete_table(LEGACY_REVOCATIONS)?;
         for entry in transaction.open_table(REVOCATIONS)?.iter()? {
             let (key, from) = entry?;
-            self.add_earlier(key.value(), from.value());
+            self.add_unless_lifted(key.value(), from.value());
         }
         transaction.delete_table(REVOCATIONS)?;
 
@@ -74,7 +74,7 @@ impl Revocations {
     }
 }
 
-fn raise(entries: &mut BTreeMap<Vec<u8>, i64>, key: &[u8], from: i64) {
+fn raise_lift_time(entries: &mut BTreeMap<Vec<u8>, i64>, key: &[u8], from: i64) {
     let entry = entries.entry(key.to_vec()).or_insert(from);
     *entry = from.max(*entry);
 }
@@ -91,7 +91,7 @@ mod tests {
         let transaction = database.begin_write().expect("a transaction");
         let keys: [&[u8]; 3] = [b"A lifted", b"A revoked", b"B revoked"];
         for key in keys {
-            transaction.open_table(UNCLASSIFIED).expect("a table").insert(key, ()).expect("stored");
+            transaction.open_table(LEGACY_REVOCATIONS).expect("a table").insert(key, ()).expect("stored");
         }
         let refused_with = |issued, revoked: &[&[u8]]| {
             let revoked = revoked.iter().map(|key| key.to_vec()).collect();
@@ -101,6 +101,6 @@ mod tests {
             keys.map(|key| revocations.contains(key))
         };
         assert_eq!(refused_with(1, &[b"A revoked"]), [true; 3]);
-        assert_eq!(refused_with(NEVER - 1, &[]), [false, true, true]);
+        assert_eq!(refused_with(NEVER_LIFTED - 1, &[]), [false, true, true]);
     }
 }

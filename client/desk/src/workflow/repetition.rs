@@ -36,7 +36,7 @@ const FUNDING_LOOK_BACK: Duration = Duration::from_secs(2 * 86_400);
 /// The login under which the desk asks and reports for itself.
 const LOGIN: &str = "catch-up";
 
-pub struct Repetition {
+pub struct LostItemResender {
     /// The client for the desk's own calls.
     client: Client,
     office: Office,
@@ -60,10 +60,15 @@ struct Progress {
     is_reported: bool,
 }
 
-impl Repetition {
-    pub fn new(client: &Client, office: Office, name: String, not_repeated: BTreeSet<ItemId>) -> Repetition {
+impl LostItemResender {
+    pub fn new(
+        client: &Client,
+        office: Office,
+        name: String,
+        not_repeated: BTreeSet<ItemId>,
+    ) -> LostItemResender {
         let client = client.on_behalf_of(&staff_name(office, LOGIN)).within(QUERY_DEADLINE);
-        Repetition { client, office, name, not_repeated, progress: Mutex::default() }
+        LostItemResender { client, office, name, not_repeated, progress: Mutex::default() }
     }
 
     /// Asks the ledger whether there is a new restore, and marks the items that it has undone as lost. They
@@ -116,11 +121,11 @@ impl Repetition {
     async fn round(&self, workflow: &Arc<Workflow>) -> Result<bool> {
         self.notice(workflow).await?;
         let Some(progress) = self.progress.lock().await.clone() else { return Err(Error::bug()) };
-        if !self.repeat(workflow, &progress.loss, &progress.items).await? {
+        if !self.resend_items(workflow, &progress.loss, &progress.items).await? {
             return Ok(true);
         }
         let restored_at = progress.restored_at;
-        let is_reported = progress.is_reported || self.report(restored_at).await?;
+        let is_reported = progress.is_reported || self.report_desk_done(restored_at).await?;
         if let Some(known) =
             self.progress.lock().await.as_mut().filter(|known| known.restored_at == restored_at)
         {
@@ -131,9 +136,9 @@ impl Repetition {
     }
 
     /// Returns false if the ledger has not taken the report. The national desk is on no checklist.
-    async fn report(&self, restored_at: Option<Timestamp>) -> Result<bool> {
+    async fn report_desk_done(&self, restored_at: Option<Timestamp>) -> Result<bool> {
         let Some(province) = self.office.province() else { return Ok(true) };
-        if self.client.server_info().await?.rule_level < ledger::level::CHECKLISTS.into() {
+        if self.client.server_info().await?.rule_level < ledger::level::RESTORE_CHECKLISTS.into() {
             return Ok(false);
         }
         let report = ReportRepeated { program: self.name.clone(), restored_at };
@@ -148,7 +153,7 @@ impl Repetition {
     }
 
     /// Takes each item as far as it can go now. Returns true if all have ended.
-    async fn repeat(&self, workflow: &Arc<Workflow>, loss: &Loss, ids: &[ItemId]) -> Result<bool> {
+    async fn resend_items(&self, workflow: &Arc<Workflow>, loss: &Loss, ids: &[ItemId]) -> Result<bool> {
         let mut items = Vec::new();
         for id in ids {
             items.push(workflow.store.get(*id).await?);
@@ -163,7 +168,7 @@ impl Repetition {
                 // Settings, clearings and institutions keep their order among themselves.
                 persons.insert(String::new());
             }
-            let mut item = follow(workflow, loss, item).await?;
+            let mut item = update_after_restore(workflow, loss, item).await?;
             if item.state == State::Lost && self.not_repeated.contains(&item.id) {
                 item = workflow.change(&item, |item| item.state = State::Withdrawn).await?;
             } else if item.state == State::Lost && persons.is_disjoint(&unfinished) {
@@ -176,7 +181,7 @@ impl Repetition {
                 }
                 if prospect == ResendOutcome::Same || has_bills == Some(true) || has_waited_enough(&item) {
                     item = workflow.send_again(&item, release(next, prospect)).await?;
-                    item = follow(workflow, loss, item).await?;
+                    item = update_after_restore(workflow, loss, item).await?;
                 }
             }
             successors.extend(loss::successors(&item));
@@ -210,12 +215,13 @@ async fn find_affected_items(workflow: &Workflow, loss: &Loss) -> Result<Vec<Ite
     let owned = loss.clone();
     let is_touched = move |item: &Item| {
         let is_near = item.released_at.is_some_and(|time| time + FUNDING_LOOK_BACK > owned.after);
-        let may_lack_answer = is_near && item.application_id().is_some_and(|id| owned.precedes(&id));
+        let may_lack_answer =
+            is_near && item.application_id().is_some_and(|id| owned.is_kept_before_loss(&id));
         owned.has_undone(item) || may_lack_answer || item.lost_at.is_some()
     };
-    let mut touched = BTreeSet::from_iter(unsent(workflow));
+    let mut touched = BTreeSet::from_iter(lost_or_sending_items(workflow));
     for item in workflow.store.find_all(search, is_touched).await? {
-        touched.insert(follow(workflow, loss, item).await?.id);
+        touched.insert(update_after_restore(workflow, loss, item).await?.id);
     }
     Ok(touched.into_iter().collect())
 }
@@ -240,16 +246,16 @@ async fn withdraw_undone(
         };
         workflow.change(&item, give_up).await?;
     }
-    Ok(unsent(workflow).collect())
+    Ok(lost_or_sending_items(workflow).collect())
 }
 
 /// The items that are lost, or are being sent.
-fn unsent(workflow: &Workflow) -> impl Iterator<Item = ItemId> {
+fn lost_or_sending_items(workflow: &Workflow) -> impl Iterator<Item = ItemId> {
     workflow.store.open_items().into_iter().filter(|item| item.state != State::Waiting).map(|item| item.id)
 }
 
 /// Updates an item's state to match the restored ledger.
-async fn follow(workflow: &Workflow, loss: &Loss, item: Item) -> Result<Item> {
+async fn update_after_restore(workflow: &Workflow, loss: &Loss, item: Item) -> Result<Item> {
     let is_undone = loss.has_undone(&item);
     let funding =
         if is_undone { Funding::Unchanged } else { loss.funding(&workflow.client(), &item).await? };

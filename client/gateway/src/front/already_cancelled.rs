@@ -7,7 +7,7 @@
 /// The ways to say "is cancelled already".
 const PHRASES: [&str; 4] = ["已撤销", "已被撤销", "已经撤销", "已经被撤销"];
 /// The names of the settlement.
-const SUBJECTS: [&str; 3] = ["结算", "交易", "单据"];
+const SETTLEMENT_WORDS: [&str; 3] = ["结算", "交易", "单据"];
 /// The words that may stand between the settlement's name and the phrase, beside ids and punctuation.
 const FILLERS: [&str; 8] = ["信息", "记录", "数据", "状态", "单", "号", "为", "的"];
 /// The words that negate the phrase, make it one of several causes, or make it refer to another transaction.
@@ -57,7 +57,7 @@ pub fn verdict(message: &str, own_phrases: &[String]) -> Verdict {
         return if message.contains("重复撤销") { Verdict::Unclear } else { Verdict::Stands };
     };
     let subject = without_fillers(before);
-    let is_of_settlement = subject.is_empty() || SUBJECTS.iter().any(|name| subject.ends_with(name));
+    let is_of_settlement = subject.is_empty() || SETTLEMENT_WORDS.iter().any(|name| subject.ends_with(name));
     let ends_clause =
         after.chars().next().is_none_or(|next| !is_chinese(next) || "了过不无请".contains(next));
     let is_plain =

@@ -23,7 +23,7 @@ pub const MAX_UNLISTED_CLAIMS: usize = 4;
 const CLAIM_AT_PLATFORM: &str = "请在医保平台上按平台的结算记录申报";
 
 impl Front {
-    pub(super) async fn claim(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
+    pub(super) async fn forward_claim(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
         let sum = aid_in_claim(&exchange.ledger, &exchange.data).await?;
         let without_aid = |data: &mut Fields| subtract_from_sums(exchange, data, sum.aid);
         let mut answer = match self.send_without_aid(exchange, sum.aid, "data", without_aid).await? {

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 /// The position of the province's own node.
-const OWN_NODE: usize = 0;
+const OWN_NODE_INDEX: usize = 0;
 /// The timeout of a search for a current node. It includes new connections to other provinces.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(1);
 /// The minimum time between searches while they fail, so that only one request per interval waits for a
@@ -45,7 +45,7 @@ impl DonorChecks {
         Ok(DonorChecks {
             nodes: client.each_node()?.into_iter().map(local).collect(),
             key_fingerprint,
-            last_node: AtomicUsize::new(OWN_NODE),
+            last_node: AtomicUsize::new(OWN_NODE_INDEX),
             searched_at: Mutex::default(),
         })
     }
@@ -60,10 +60,10 @@ impl DonorChecks {
     pub async fn check(&self, patient: &Patient) -> Option<DonorCheck> {
         // The own node is nearest, so it wins the race when it is up. When it is down, the other node answers
         // without delay.
-        let usual = BTreeSet::from([OWN_NODE, self.last_node.load(Ordering::Relaxed)]);
+        let usual = BTreeSet::from([OWN_NODE_INDEX, self.last_node.load(Ordering::Relaxed)]);
         let mut check = self.ask_concurrently(usual, patient, FAIL_FAST_TIMEOUT).await;
         if check.is_none_or(|check| check.is_stale) {
-            check = self.search(patient).await.or(check);
+            check = self.ask_other_nodes(patient).await.or(check);
         }
         if let Some(current) = check.filter(|check| !check.is_stale) {
             self.last_node.store(current.node, Ordering::Relaxed);
@@ -72,13 +72,14 @@ impl DonorChecks {
     }
 
     /// Asks all nodes except the own one, unless such a search has just failed.
-    async fn search(&self, patient: &Patient) -> Option<DonorCheck> {
+    async fn ask_other_nodes(&self, patient: &Patient) -> Option<DonorCheck> {
         match &mut *self.searched_at.lock() {
             Some(at) if at.elapsed() < SEARCH_INTERVAL => return None,
             Some(at) => *at = Instant::now(),
             None => {}
         }
-        let found = self.ask_concurrently(OWN_NODE + 1..self.nodes.len(), patient, SEARCH_TIMEOUT).await;
+        let found =
+            self.ask_concurrently(OWN_NODE_INDEX + 1..self.nodes.len(), patient, SEARCH_TIMEOUT).await;
         *self.searched_at.lock() = found.is_none().then(Instant::now);
         found
     }
@@ -96,7 +97,7 @@ impl DonorChecks {
         while let Some(answer) = answers.next().await {
             match answer {
                 Some(check) if !check.is_stale => return answer,
-                Some(check) if check.node == OWN_NODE => own = answer,
+                Some(check) if check.node == OWN_NODE_INDEX => own = answer,
                 _ => {}
             }
         }

@@ -4,7 +4,7 @@
 //! spend it a second time, in any province. `--check` refuses that. A running gateway cannot prevent it, and
 //! treatment must go on.
 
-use crate::error::is_unknown_query;
+use crate::error::is_unsupported_query;
 use crate::ids;
 use client::Client;
 use parking_lot::Mutex;
@@ -33,7 +33,7 @@ pub async fn is_kept_by_ledger(client: &Client, province: &str) -> Result<bool, 
         return Ok(false);
     }
     let needs_choice = match client.person_keys().await {
-        Err(error) if is_unknown_query(&error) => false,
+        Err(error) if is_unsupported_query(&error) => false,
         keys => keys?.value.is_required,
     };
     Ok(!needs_choice || found.keeping_versions.iter().any(|version| !version.outside))

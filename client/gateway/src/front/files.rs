@@ -43,7 +43,8 @@ impl Front {
             return self.forward(exchange).await;
         }
         let file = exchange.request.input(&["fsUploadIn"]).ok().and_then(|sent| sent.bytes("in"));
-        let adjusted = self.adjust(&exchange.ledger, file.unwrap_or_default().into(), UPLOAD_COLUMNS).await;
+        let adjusted =
+            self.adjust_file_for_aid(&exchange.ledger, file.unwrap_or_default().into(), UPLOAD_COLUMNS).await;
         let aid = adjusted.as_ref().map(|adjusted| adjusted.aid).map_err(Clone::clone);
         // Memory is short only briefly, so let the hospital retry.
         if aid == Err(budget::exhausted()) {
@@ -83,7 +84,7 @@ impl Front {
             );
             return Ok(());
         }
-        match self.adjust(&exchange.ledger, file, DIFFERENCE_COLUMNS).await {
+        match self.adjust_file_for_aid(&exchange.ledger, file, DIFFERENCE_COLUMNS).await {
             Ok(AdjustedFile { archive, aid, unclear }) => {
                 if aid > 0 {
                     answer.set_file(archive);
@@ -104,7 +105,7 @@ impl Front {
 
     /// Adjusts each row's account amount by the row's aid. A file that does not match `columns` is reported
     /// as having no aid.
-    async fn adjust(
+    async fn adjust_file_for_aid(
         &self,
         ledger: &LedgerClient,
         file: Bytes,
@@ -113,7 +114,7 @@ impl Front {
         let mut reservation = self.budget.reservation();
         let read = blocking(move || {
             let Ok(mut archive) = Archive::open(file) else { return Ok(None) };
-            if !columns.fit(&mut archive) {
+            if !columns.match_file(&mut archive) {
                 return Ok(None);
             }
             let candidates = columns.candidates(&mut archive, &mut reservation)?;

@@ -37,7 +37,7 @@ use crate::ledger::LedgerClient;
 use crate::message::{Charset, MoneyTransaction, Quirks, REVERSAL, Request};
 use crate::patient_locks::PatientLocks;
 use crate::person::Persons;
-use crate::settings::{Member, Settings, Signing};
+use crate::settings::{ListedInstitution, Settings, Signing};
 use crate::signature::FAMILIES;
 use crate::upstream::Upstream;
 use crate::{clock, trace};
@@ -60,15 +60,15 @@ use undo::CancellationSettings;
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 // The numbers (`infno`) of the transactions that the gateway inspects, besides those that move money.
-const PERSON_QUERY: &str = "1101";
-const SETTLEMENT_LIST: &str = "4101";
-const SETTLEMENT_QUERY: &str = "5203";
-const FILE_UPLOAD: &str = "9101";
-const FILE_DOWNLOAD: &str = "9102";
+const PERSON_QUERY_INFNO: &str = "1101";
+const SETTLEMENT_LIST_INFNO: &str = "4101";
+const SETTLEMENT_QUERY_INFNO: &str = "5203";
+const FILE_UPLOAD_INFNO: &str = "9101";
+const FILE_DOWNLOAD_INFNO: &str = "9102";
 /// The application for clearing, by which a hospital is paid.
-const CLAIM: &str = "3203";
+const CLAIM_INFNO: &str = "3203";
 /// The reconciliation of totals, and that of rows. Both have sums.
-const SUMS_TRANSACTIONS: [&str; 2] = ["3201", "3202"];
+const RECONCILIATION_INFNOS: [&str; 2] = ["3201", "3202"];
 
 const CLAIM_REFUSED_MESSAGE: &str =
     "a claim is refused, because its aid is not known or cannot be subtracted";
@@ -97,14 +97,14 @@ struct Exchange<'a> {
     data: Fields,
     head: &'a Parts,
     body: Content,
-    member: Option<&'a Member>,
+    member: Option<&'a ListedInstitution>,
     ledger: LedgerClient,
 }
 
 impl Exchange<'_> {
     /// Returns the request's head and body after applying `change` to the object `name` in `input`. Returns
     /// none if the request's signature covers the body and the gateway has no key to sign it again.
-    fn rewritten(
+    fn rewritten_request(
         &self,
         name: &str,
         change: impl FnOnce(&mut Fields) -> Result<(), GatewayError>,
@@ -219,7 +219,7 @@ impl Front {
     pub async fn answer(
         &self,
         request: &Request,
-        member: Option<&Member>,
+        member: Option<&ListedInstitution>,
         head: &Parts,
         body: Content,
     ) -> Result<Answer, GatewayError> {
@@ -233,7 +233,7 @@ impl Front {
                 report(Incident::OutcomeUnknown, "the hospital gets no outcome");
             } else if *error == undo::ledger_unreachable() {
                 report(Incident::CancellationWaits, "a cancellation waits for the ledger");
-            } else if *error == undo::payment_lost() {
+            } else if *error == undo::payment_lost_error() {
                 report(
                     Incident::CancellationWaits,
                     "a cancellation waits for a payment that a restore may have lost",
@@ -242,7 +242,7 @@ impl Front {
                 report(Incident::CancellationWaits, "a cancellation waits for the ledger's key");
             } else if *error == refuse_if_not_sent(GatewayError::NotSent) {
                 report(Incident::Refused, "the platform cannot be reached");
-            } else if request.infno == CLAIM {
+            } else if request.infno == CLAIM_INFNO {
                 report(Incident::ClaimWaits, CLAIM_REFUSED_MESSAGE);
             } else {
                 report(Incident::Refused, "a message is refused");
@@ -259,7 +259,7 @@ impl Front {
         head: &Parts,
         body: Content,
     ) -> Result<Answer, GatewayError> {
-        if request.infno == CLAIM {
+        if request.infno == CLAIM_INFNO {
             let checked = self.check_unlisted_claim(request).await;
             checked.inspect_err(|error| {
                 report(Incident::ClaimWaits, request, CLAIM_REFUSED_MESSAGE, Some(error))
@@ -271,7 +271,7 @@ impl Front {
     async fn dispatch(
         &self,
         request: &Request,
-        member: Option<&Member>,
+        member: Option<&ListedInstitution>,
         head: &Parts,
         body: Content,
     ) -> Result<Answer, GatewayError> {
@@ -288,7 +288,7 @@ impl Front {
         let money = MoneyTransaction::of(infno);
         let moves_money = moves_money(infno);
         // A settlement that cannot be read gets no aid, because its cancellation could not return it.
-        if !is_readable && (moves_money || money.is_some() || SUMS_TRANSACTIONS.contains(&infno)) {
+        if !is_readable && (moves_money || money.is_some() || RECONCILIATION_INFNOS.contains(&infno)) {
             let mut answer = self.forward_unexamined(&exchange).await?;
             if request.has_quoted_input
                 && matches!(money, Some(MoneyTransaction::DryRun | MoneyTransaction::Settle))
@@ -302,16 +302,16 @@ impl Front {
         trace::note(|trace| trace.queued = arrived.elapsed());
         let _patient_guard = patient_guard.transpose()?;
         if money == Some(MoneyTransaction::Settle) {
-            self.unaided.record_new(exchange.ledger.hash(infno, &request.msgid));
+            self.unaided.record_unaided_if_absent(exchange.ledger.hash(infno, &request.msgid));
         }
 
         match infno {
             _ if money == Some(MoneyTransaction::Cancel) => self.cancel(&exchange).await,
             REVERSAL => self.reverse(&exchange).await,
-            CLAIM => self.claim(&exchange).await,
-            _ if SUMS_TRANSACTIONS.contains(&infno) => self.sums(&exchange).await,
-            SETTLEMENT_LIST => self.settlement_list(&exchange).await,
-            FILE_UPLOAD => self.upload(&exchange).await,
+            CLAIM_INFNO => self.forward_claim(&exchange).await,
+            _ if RECONCILIATION_INFNOS.contains(&infno) => self.sums(&exchange).await,
+            SETTLEMENT_LIST_INFNO => self.forward_settlement_list(&exchange).await,
+            FILE_UPLOAD_INFNO => self.upload(&exchange).await,
             _ => self.forward_and_add_aid(&exchange).await,
         }
     }
@@ -320,15 +320,15 @@ impl Front {
     async fn forward_and_add_aid(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
         let mut answer = self.forward(exchange).await?;
         match exchange.request.infno.as_str() {
-            FILE_DOWNLOAD => self.download(exchange, &mut answer).await?,
+            FILE_DOWNLOAD_INFNO => self.download(exchange, &mut answer).await?,
             _ if !answer.is_done() => {}
             infno if MoneyTransaction::of(infno).is_some() => self.pay(exchange, &mut answer).await?,
-            PERSON_QUERY => {
+            PERSON_QUERY_INFNO => {
                 if let Some(person) = answer.output("baseinfo") {
                     self.persons.identify(&person, person.text("psn_no"));
                 }
             }
-            SETTLEMENT_QUERY => self.show_settlement_aid(exchange, &mut answer).await,
+            SETTLEMENT_QUERY_INFNO => self.show_settlement_aid(exchange, &mut answer).await,
             _ => {}
         }
         Ok(answer)
@@ -374,7 +374,8 @@ fn report_if_unreadable(request: &Request, answer: &Answer) {
         return;
     }
     let infno = request.infno.as_str();
-    let shows_books = SUMS_TRANSACTIONS.contains(&infno) || infno == CLAIM || infno == SETTLEMENT_QUERY;
+    let shows_books =
+        RECONCILIATION_INFNOS.contains(&infno) || infno == CLAIM_INFNO || infno == SETTLEMENT_QUERY_INFNO;
     if moves_money(infno) && answer.may_hide_outcome() {
         report(
             Incident::Unexamined,
@@ -389,7 +390,7 @@ fn report_if_unreadable(request: &Request, answer: &Answer) {
             "the platform answers with an HTTP error or a redirect",
             None,
         );
-    } else if answer.leads_elsewhere && (shows_books || infno == FILE_DOWNLOAD) {
+    } else if answer.leads_elsewhere && (shows_books || infno == FILE_DOWNLOAD_INFNO) {
         report(Incident::BooksUncertain, request, "a redirect leads past the gateway", None);
     } else if shows_books && answer.may_hide_outcome() {
         report(Incident::BooksUncertain, request, "an answer that cannot be read passes without aid", None);

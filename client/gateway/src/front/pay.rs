@@ -2,7 +2,7 @@
 
 use super::donors::DonorCheck;
 use super::read_timeout::LEDGER_TIMEOUT;
-use super::rule_check::needs_newer_rules;
+use super::rule_check::old_rules_error;
 use super::unaided::AidStatus;
 use super::{Exchange, Front, retry_in_background, sums};
 use crate::answer::Answer;
@@ -45,7 +45,7 @@ impl Front {
             cache_keys.extend(bill.as_deref().map(|bill| settlement_key(ledger, bill)));
             cache_keys.push(ledger.hash(&request.infno, &request.msgid));
         }
-        cache_keys.iter().for_each(|key| self.unaided.record_new(*key));
+        cache_keys.iter().for_each(|key| self.unaided.record_unaided_if_absent(*key));
 
         // The ledger pays only if all amounts can be read, because the answer must show the aid in them.
         let cash = match check_readable(&info).and_then(|()| info.amount("psn_cash_pay")) {
@@ -71,8 +71,8 @@ impl Front {
             own_account: false,
             med_type: med_type(&info, &exchange.data),
             bill,
-            booked_as: sums::booked_as(&info),
-            booked_on: sums::booked_on(&info),
+            booked_as: sums::settlement_classes(&info),
+            booked_on: sums::settlement_day(&info),
         };
 
         // The local check only suffices for a new message: an earlier copy may have been paid through a node
@@ -96,7 +96,7 @@ impl Front {
         let id = ledger.request(&request.infno, &request.msgid);
         let paid = match &patient {
             Some(_) if self.rule_check.is_too_old() => {
-                aid_paid_before(ledger, &share, needs_newer_rules()).await
+                aid_paid_before(ledger, &share, old_rules_error()).await
             }
             Some(patient) => {
                 let with_key = ledger.clone().with_person_key(&self.person_key());
@@ -108,7 +108,7 @@ impl Front {
                 }
             }
             None if has_foreign_key => aid_paid_before(ledger, &share, GatewayError::wrong_key()).await,
-            None => aid_paid_before(ledger, &share, unknown_patient(&info)).await,
+            None => aid_paid_before(ledger, &share, unknown_patient_error(&info)).await,
         };
         let status = match paid {
             Ok(Parts { aid: 1.., .. }) => AidStatus::Aided,
@@ -263,7 +263,7 @@ async fn pay_share(
 }
 
 /// The error if no answer has named the patient's identity document.
-fn unknown_patient(info: &Fields) -> GatewayError {
+fn unknown_patient_error(info: &Fields) -> GatewayError {
     GatewayError::refused(match info.text("certno") {
         Some(_) => "医保平台返回的证件信息不完整，请先查询人员信息（1101）",
         None => "请先查询人员信息（1101）",

@@ -50,7 +50,10 @@ impl Front {
 
     /// Forwards a settlement list (4101) with the aid subtracted, because the platform checks it against its
     /// own amounts. The newer form of the list (4101A) has no amounts.
-    pub(super) async fn settlement_list(&self, exchange: &Exchange<'_>) -> Result<Answer, GatewayError> {
+    pub(super) async fn forward_settlement_list(
+        &self,
+        exchange: &Exchange<'_>,
+    ) -> Result<Answer, GatewayError> {
         let list = exchange.request.input(&["setlinfo"]).unwrap_or_default();
         let has_amounts = ["acct_pay", "psn_cashpay"].into_iter().any(|name| list.text(name).is_some());
         let Some(setl_id) = list.text("setl_id").filter(|_| has_amounts) else {
@@ -81,7 +84,7 @@ impl Front {
         if has_cainfo && exchange.quirks().is_input_signed {
             return Ok(Correction::Impossible("报文已用 cainfo 签名（网关设置 input_unsigned = false）"));
         }
-        let (head, body) = match exchange.rewritten(name, change) {
+        let (head, body) = match exchange.rewritten_request(name, change) {
             Ok(Some(request)) => request,
             Ok(None) => return Ok(Correction::Impossible("报文已签名，本网关没有该机构的签名密钥")),
             Err(_) => return Ok(Correction::Impossible("金额无法读取")),

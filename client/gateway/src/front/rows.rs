@@ -17,9 +17,9 @@ const MAX_TRAILING_COLUMNS: usize = 8;
 /// The longest flag.
 const MAX_FLAG_LENGTH: usize = 3;
 /// The memory for unpacking and packing one file, and for its lookups.
-const FILE_BYTES: usize = 4 << 20;
+const MEMORY_PER_FILE_BYTES: usize = 4 << 20;
 /// The memory for a candidate with its id and its payment, while their lists grow.
-const CANDIDATE_BYTES: usize = 192;
+const MEMORY_PER_CANDIDATE_BYTES: usize = 192;
 
 /// The positions of columns in a file.
 #[derive(Clone, Copy)]
@@ -96,7 +96,7 @@ impl Columns {
 
     /// True if a file has this column layout: one of its first lines has a fee, an account amount and a flag
     /// in the right places.
-    pub fn fit(&self, archive: &mut Archive) -> bool {
+    pub fn match_file(&self, archive: &mut Archive) -> bool {
         let Ok(mut lines) = archive.lines() else { return false };
         let is_flag =
             |text: &str| text.len() <= MAX_FLAG_LENGTH && text.bytes().all(|byte| byte.is_ascii_digit());
@@ -123,7 +123,7 @@ impl Columns {
         reservation: &mut Reservation,
     ) -> Result<Vec<Candidate>, GatewayError> {
         archive.check_size()?;
-        reservation.grow_to(FILE_BYTES)?;
+        reservation.grow_to(MEMORY_PER_FILE_BYTES)?;
         let hasher = RandomState::new();
         let mut candidates = Vec::new();
         let mut lines = archive.lines()?;
@@ -132,7 +132,8 @@ impl Columns {
             if row.0.len() <= self.account || (self.sign < 0 && row.amount(self.account) == Some(0)) {
                 continue;
             }
-            reservation.grow_to(FILE_BYTES + (candidates.len() + 1) * CANDIDATE_BYTES)?;
+            reservation
+                .grow_to(MEMORY_PER_FILE_BYTES + (candidates.len() + 1) * MEMORY_PER_CANDIDATE_BYTES)?;
             let text = |column: usize| Charset::read(row.0[column]);
             let fee = row.amount(self.total).map(i64::abs);
             candidates.push(Candidate {
@@ -199,7 +200,7 @@ mod tests {
             (differing, [false, true]),
         ] {
             let fit = [UPLOAD_COLUMNS, DIFFERENCE_COLUMNS]
-                .map(|columns| columns.fit(&mut archive(text.as_bytes())));
+                .map(|columns| columns.match_file(&mut archive(text.as_bytes())));
             assert_eq!(fit, expected, "{text}");
         }
     }
@@ -223,7 +224,7 @@ mod tests {
     fn the_rows_of_all_files_share_the_budget() {
         let budget = MemoryBudget::new(1);
         let mut others = budget.reservation();
-        others.grow_to((1 << 30) - FILE_BYTES - CANDIDATE_BYTES).expect("it is free");
+        others.grow_to((1 << 30) - MEMORY_PER_FILE_BYTES - MEMORY_PER_CANDIDATE_BYTES).expect("it is free");
         let read = |text: &str| {
             let candidates =
                 UPLOAD_COLUMNS.candidates(&mut archive(text.as_bytes()), &mut budget.reservation());

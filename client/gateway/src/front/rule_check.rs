@@ -35,6 +35,6 @@ impl RuleLevelCheck {
 }
 
 /// The reason why a gateway gives no aid, and cancels none, under older rules.
-pub fn needs_newer_rules() -> GatewayError {
+pub fn old_rules_error() -> GatewayError {
     GatewayError::refused("共济账本的规则级别低于 6，网关暂不办理共济支付及其撤销，请联系经办机构")
 }

@@ -14,7 +14,7 @@ use std::ops::RangeInclusive;
 use std::pin::pin;
 
 /// The fields of a settlement by which sums are grouped, and their usual names in a request for sums.
-const CLASSES: [(&str, &str); 3] =
+const CLASS_FIELDS: [(&str, &str); 3] =
     [("insutype", "insutype"), ("clr_type", "clr_type"), ("clr_optins", "setl_optins")];
 /// The maximum length of a class code, chosen so that all three fit into one name in the ledger.
 const MAX_CLASS_CHARS: usize = 20;
@@ -23,8 +23,8 @@ const MAX_REENTRY_DAYS: u32 = 366;
 
 /// The classes of a settlement as the ledger stores them: "310/11/410100". A class that the answer lacks is
 /// left empty.
-pub(super) fn booked_as(info: &Fields) -> String {
-    CLASSES.map(|(name, _)| info.text(name).filter(|code| is_class(code)).unwrap_or_default()).join("/")
+pub(super) fn settlement_classes(info: &Fields) -> String {
+    CLASS_FIELDS.map(|(name, _)| info.text(name).filter(|code| is_class(code)).unwrap_or_default()).join("/")
 }
 
 /// The classes that a request for sums names, in the same form.
@@ -32,7 +32,7 @@ pub(super) fn requested_classes(data: &Fields) -> String {
     let class = |(own_name, name)| data.text(name).or_else(|| data.text(own_name));
     // An invalid class must not become empty, because empty means "all classes".
     let code = |code: String| if is_class(&code) { code } else { "other".into() };
-    CLASSES.map(|names| class(names).map(code).unwrap_or_default()).join("/")
+    CLASS_FIELDS.map(|names| class(names).map(code).unwrap_or_default()).join("/")
 }
 
 fn is_class(code: &str) -> bool {
@@ -40,7 +40,7 @@ fn is_class(code: &str) -> bool {
 }
 
 /// The day of a settlement or a cancellation.
-pub(super) fn booked_on(info: &Fields) -> Option<String> {
+pub(super) fn settlement_day(info: &Fields) -> Option<String> {
     clock::date_of(&info.text("setl_time")?)
 }
 
@@ -132,7 +132,7 @@ fn match_classes(payment: &Payment, row: &ReconcileRow, data: &Fields) -> Option
     let ledger_classes = [Some(row.insurance.to_string()), Some(row.clearing_type.to_string()), None];
     let mut platform_classes = payment.booked_as.split('/');
     let mut result = ClassMatch { is_included: true, is_assumed: false };
-    for ((own_name, name), ledger_class) in CLASSES.into_iter().zip(ledger_classes) {
+    for ((own_name, name), ledger_class) in CLASS_FIELDS.into_iter().zip(ledger_classes) {
         let platform_class = platform_classes.next().unwrap_or_default();
         let Some(wanted) = data.text(name).or_else(|| data.text(own_name)) else { continue };
         if platform_class.is_empty() {

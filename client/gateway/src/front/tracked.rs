@@ -64,7 +64,7 @@ impl TrackedCancellation {
     /// Adds the platform's id and day of the cancellation.
     pub fn answered(mut self, info: &Fields) -> TrackedCancellation {
         self.step.number = info.text("setl_id").map(|id| ids::bill(&id)).unwrap_or_default();
-        self.step.booked_on = sums::booked_on(info);
+        self.step.booked_on = sums::settlement_day(info);
         self
     }
 
@@ -155,7 +155,7 @@ impl TrackedCancellation {
     }
 
     /// Withdraws the [inferred](Self::infer_cancellation) cancellations of a settlement that is valid again.
-    pub async fn withdraw_inferred(&self) -> Result<(), GatewayError> {
+    pub async fn withdraw_inferred_cancellations(&self) -> Result<(), GatewayError> {
         let Some(payment) = self.ledger.payment(&self.step.payment).await? else { return Ok(()) };
         for known in &payment.cancellations {
             if known.confirmed && known.reference.ends_with(INFERRED_SUFFIX) {

@@ -51,7 +51,7 @@ impl UnaidedCache {
     }
 
     /// Records that an id has no aid yet, unless it is known already.
-    pub fn record_new(&self, id: Id) {
+    pub fn record_unaided_if_absent(&self, id: Id) {
         if self.get(id).is_none() {
             self.record(id, AidStatus::Unaided);
         }
@@ -83,7 +83,7 @@ mod tests {
             [false, true, true]
         );
         unaided.record(id(GENERATION_CAPACITY), AidStatus::PossiblyAided);
-        unaided.record_new(id(GENERATION_CAPACITY));
+        unaided.record_unaided_if_absent(id(GENERATION_CAPACITY));
         assert!(!unaided.is_unaided(id(GENERATION_CAPACITY)));
     }
 }

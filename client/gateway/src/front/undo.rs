@@ -7,7 +7,7 @@ use super::already_cancelled::{Verdict, verdict};
 use super::key_check::cancellation_needs_key;
 use super::pay::{AnswerSubject, settlement_key, show_aid};
 use super::read_timeout::{FAIL_FAST_TIMEOUT, LEDGER_TIMEOUT};
-use super::rule_check::needs_newer_rules;
+use super::rule_check::old_rules_error;
 use super::tracked::{TrackedCancellation, tolerate_refusal};
 use super::unaided::AidStatus;
 use super::{Exchange, Front, refuse_if_not_sent, retry_in_background};
@@ -41,7 +41,7 @@ impl From<&Settings> for CancellationSettings {
 }
 
 /// The payment of a settlement, unless it was reversed.
-fn paid(payments: Vec<Payment>, bill: &str) -> Option<Payment> {
+fn unreversed_payment(payments: Vec<Payment>, bill: &str) -> Option<Payment> {
     payments.into_iter().find(|payment| payment.bill == bill && !payment.reversed)
 }
 
@@ -68,7 +68,7 @@ fn warn_of_foreign_code(exchange: &Exchange<'_>, answer: &mut Answer, code: &str
 fn was_not_executed(result: &Result<Answer, GatewayError>) -> bool {
     result.as_ref().map_or_else(
         |error| *error == GatewayError::NotSent,
-        |answer| answer.is_refused() || answer.is_moved(),
+        |answer| answer.is_refused() || answer.is_retry_redirect(),
     )
 }
 
@@ -92,7 +92,7 @@ pub(super) fn ledger_unreachable() -> GatewayError {
 }
 
 /// The refusal of a cancellation whose payment a restored ledger may have lost.
-pub(super) fn payment_lost() -> GatewayError {
+pub(super) fn payment_lost_error() -> GatewayError {
     GatewayError::refused(
         "共济账本恢复后尚未补记该结算，不能确定其共济支付，本次未办理。请联系经办机构，并提交本机构的收费记录",
     )
@@ -100,7 +100,7 @@ pub(super) fn payment_lost() -> GatewayError {
 
 impl Front {
     /// True if a settlement may have had aid, although the ledger has no payment for it.
-    fn may_be_lost(&self, bill: &str, record: &BillRecord, status: Option<AidStatus>) -> bool {
+    fn payment_may_be_lost(&self, bill: &str, record: &BillRecord, status: Option<AidStatus>) -> bool {
         let may_have_had_aid = match status {
             Some(AidStatus::Unaided | AidStatus::NoDonors) => false,
             Some(AidStatus::Aided) => !record.is_revised,
@@ -137,10 +137,10 @@ impl Front {
             self.read_timeout.record(&record);
             record
         };
-        if record.as_ref().is_ok_and(|record| self.may_be_lost(&bill, record, status)) {
-            return Err(payment_lost());
+        if record.as_ref().is_ok_and(|record| self.payment_may_be_lost(&bill, record, status)) {
+            return Err(payment_lost_error());
         }
-        let found = match record.map(|record| paid(record.payments, &bill)) {
+        let found = match record.map(|record| unreversed_payment(record.payments, &bill)) {
             Ok(None) if !self.unaided.is_unaided(settlement_key(ledger, &bill)) => {
                 ledger.check_access().await.map(|()| None)
             }
@@ -153,7 +153,7 @@ impl Front {
         self.unaided.record(message, if is_unaided { AidStatus::Unaided } else { AidStatus::PossiblyAided });
         let payment = match found {
             Ok(Some(_)) if self.key_check.is_foreign() => return Err(cancellation_needs_key()),
-            Ok(Some(_)) if self.rule_check.is_too_old() => return Err(needs_newer_rules()),
+            Ok(Some(_)) if self.rule_check.is_too_old() => return Err(old_rules_error()),
             Ok(Some(payment)) => payment,
             Ok(None) => return self.cancel_without_payment(exchange, &bill).await,
             Err(_) if is_unaided => return self.cancel_without_ledger(exchange, bill).await,
@@ -229,7 +229,7 @@ impl Front {
             retry_in_background(move || {
                 let work = refund_missed_aid(ledger.clone(), request.clone(), bill.clone(), info.clone());
                 let request = request.clone();
-                async move { is_finished(&request, work.await) }
+                async move { needs_no_retry(&request, work.await) }
             });
         }
         Ok(answer)
@@ -407,7 +407,7 @@ impl Front {
         let mut answer = result?;
         if answer.is_done() {
             tolerate_refusal(request, tracked.record(Step::Reversed).await)?;
-            tolerate_refusal(request, tracked.withdraw_inferred().await)?;
+            tolerate_refusal(request, tracked.withdraw_inferred_cancellations().await)?;
             if let Some(payment) = tracked.returned().await.map_err(|_| GatewayError::Unknown)? {
                 let message = "a settlement stands again, and its aid stays refunded";
                 report(Incident::AidAstray, request, message, None);
@@ -426,7 +426,9 @@ async fn refund_missed_aid(
     bill: String,
     info: Fields,
 ) -> Result<(), GatewayError> {
-    let Some(payment) = paid(ledger.find(&bill).await?, &bill).filter(is_outstanding) else { return Ok(()) };
+    let Some(payment) = unreversed_payment(ledger.find(&bill).await?, &bill).filter(is_outstanding) else {
+        return Ok(());
+    };
     // Skip `Sent`, so that a crash cannot leave an unanswered cancellation.
     TrackedCancellation::new(&ledger, &payment, &request.msgid)
         .answered(&info)
@@ -446,12 +448,12 @@ fn reverse_later(ledger: &LedgerClient, request: &Request, infno: &str, original
         let request = request.clone();
         let infno = infno.clone();
         let original = original.clone();
-        async move { is_finished(&request, ledger.reverse(&infno, &original).await) }
+        async move { needs_no_retry(&request, ledger.reverse(&infno, &original).await) }
     });
 }
 
 /// True if work in the background needs no further attempt.
-fn is_finished(request: &Request, done: Result<(), GatewayError>) -> bool {
+fn needs_no_retry(request: &Request, done: Result<(), GatewayError>) -> bool {
     tolerate_refusal(request, done).is_ok()
 }
 

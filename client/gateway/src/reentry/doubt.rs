@@ -86,7 +86,7 @@ impl<'a> Evidence<'a> {
 }
 
 /// True if a payment shows a reversal or a cancellation that is newer than the rows of its bill.
-pub(super) fn has_gone_on(payment: &Payment, rows: &[&TillRow]) -> bool {
+pub(super) fn is_undone_after_rows(payment: &Payment, rows: &[&TillRow]) -> bool {
     let is_newer =
         |known: &Cancellation| match rows.iter().find(|row| ids::bill(&row.setl_id) == known.number) {
             Some(row) => !row.is_void && !known.confirmed,

@@ -21,7 +21,7 @@ use crate::message::{MoneyTransaction, Output, Quirks, Request};
 use crate::test_ledger::has_scheme_started;
 use bytes::Bytes;
 use client::Client;
-use people::People;
+use people::PatientEnroller;
 use statement::StoredFiles;
 use std::time::SystemTime;
 
@@ -43,7 +43,7 @@ pub enum Fault {
 #[derive(Debug)]
 pub struct Sandbox {
     client: Client,
-    people: People,
+    people: PatientEnroller,
     files: StoredFiles,
     budget: MemoryBudget,
 }
@@ -53,7 +53,7 @@ struct Context<'a> {
     quirks: Quirks,
     ledger: LedgerClient,
     client: &'a Client,
-    people: &'a People,
+    people: &'a PatientEnroller,
     files: &'a StoredFiles,
     budget: &'a MemoryBudget,
     now: SystemTime,
@@ -73,7 +73,7 @@ pub enum Reply {
 impl Sandbox {
     /// Creates a sandbox. Its client must be allowed to act for any caller, because it enrols persons.
     pub fn new(client: Client, budget: MemoryBudget) -> Sandbox {
-        Sandbox { client, people: People::default(), files: StoredFiles::default(), budget }
+        Sandbox { client, people: PatientEnroller::default(), files: StoredFiles::default(), budget }
     }
 
     /// Refuses a ledger whose scheme has started. Runs per request: the ledger may be down at startup, or
@@ -98,7 +98,7 @@ impl Sandbox {
         let context = Context {
             request,
             quirks,
-            ledger: LedgerClient::new(&self.client, &request.institution).strict(),
+            ledger: LedgerClient::new(&self.client, &request.institution).with_strict_msgid_time(),
             client: &self.client,
             people: &self.people,
             files: &self.files,
@@ -115,7 +115,7 @@ impl Sandbox {
             "2202" | "2203" | "2205" | "2302" | "2402" | "2403" | "2404" | "2405" => {
                 Ok(Output { output: Some(Fields::default()), ..Output::default() })
             }
-            "2204" | "2301" => visit::fees(&context),
+            "2204" | "2301" => visit::accept_fees(&context),
             "2601" => reverse::reverse(&context).await,
             "3201" => statement::totals(&context).await,
             "3202" => statement::rows(&context).await,

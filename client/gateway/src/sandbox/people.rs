@@ -28,7 +28,7 @@ const QUOTA_FEN: u64 = 500 * 100;
 const FUNDING_TIMEOUT: Duration = Duration::from_secs(20);
 const FUNDING_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The last characters of names, by the last digit of the number.
-const NAMES: [&str; 10] = ["癸", "甲", "乙", "丙", "丁", "戊", "己", "庚", "辛", "壬"];
+const NAME_ENDINGS: [&str; 10] = ["癸", "甲", "乙", "丙", "丁", "戊", "己", "庚", "辛", "壬"];
 
 /// A made-up person.
 #[derive(Clone, PartialEq, Eq)]
@@ -74,7 +74,7 @@ impl Patient {
     /// The name, which follows from the number.
     pub fn name(&self) -> String {
         let last = self.number.bytes().last().filter(u8::is_ascii_digit).map_or(0, |digit| digit - b'0');
-        format!("测试{}", NAMES[usize::from(last)])
+        format!("测试{}", NAME_ENDINGS[usize::from(last)])
     }
 
     fn is(&self, kind: &str) -> bool {
@@ -100,9 +100,9 @@ impl Patient {
 
 /// Enrols persons, one after the other, and remembers those that are enrolled.
 #[derive(Debug, Default)]
-pub(super) struct People(Mutex<HashSet<String>>);
+pub(super) struct PatientEnroller(Mutex<HashSet<String>>);
 
-impl People {
+impl PatientEnroller {
     /// Enrols a person with a relative who gives a quota, unless this was done before. `TEST-CASH-…` have
     /// no relative.
     pub async fn enrol(&self, client: &Client, patient: &Patient) -> Result<(), GatewayError> {
@@ -144,7 +144,7 @@ async fn enrol_with_relative(
     ignore_refusal(agency.enrol_person(person, insurance, AREA).send().await)?;
     ignore_refusal(as_patient.activate_wallet(person).send().await)?;
     if insurance == Insurance::Employee {
-        credit(client, &agency, person, OWN_BALANCE_FEN).await?;
+        credit_if_new(client, &agency, person, OWN_BALANCE_FEN).await?;
     }
     if patient.is("CASH") {
         return Ok(());
@@ -154,7 +154,7 @@ async fn enrol_with_relative(
     let donor_agency = client.acting_as(Caller::agency(DONOR_AREA));
     let as_donor = client.acting_as(Caller::person(&donor));
     ignore_refusal(donor_agency.enrol_person(&donor, Insurance::Employee, DONOR_AREA).send().await)?;
-    match credit(client, &donor_agency, &donor, DONOR_BALANCE_FEN).await {
+    match credit_if_new(client, &donor_agency, &donor, DONOR_BALANCE_FEN).await {
         // The money is in the book of the relative's province, as in `gongji demo`.
         Err(refusal) if refusal.is(Reason::AccountOutside) => {}
         credited => credited?,
@@ -197,7 +197,7 @@ fn amount(fen: u64) -> Yuan {
 }
 
 /// Credits an account that has never had any money.
-async fn credit(client: &Client, agency: &Client, person: &str, fen: u64) -> Result<(), GatewayError> {
+async fn credit_if_new(client: &Client, agency: &Client, person: &str, fen: u64) -> Result<(), GatewayError> {
     let is_empty = client.balances(person).await?.value.total.parse() == Ok(Yuan::ZERO);
     if is_empty
         && client.payments(person, Side::Beneficiary).next().await?.is_none_or(|page| page.value.is_empty())

@@ -13,7 +13,7 @@ use client::v1::{Balances, Payment};
 use client::{Reason, Yuan};
 
 /// The fund pays half of what is in its scope, and nothing at a pharmacy.
-const FUND_DIVISOR: u64 = 2;
+const FUND_SHARE_DIVISOR: u64 = 2;
 const MAX_ID_LENGTH: usize = 30;
 
 struct Fee {
@@ -28,7 +28,7 @@ async fn read_fee(context: &Context<'_>) -> Result<Fee, GatewayError> {
     let data = context.request.input(&["data", "druginfo"])?;
     data.required("psn_no")?;
     let patient = Patient::of(&data)?;
-    if patient.needs_sign_in() && !sign::is_fresh(context.request, context.now) {
+    if patient.needs_sign_in() && !sign::has_fresh_sign_in(context.request, context.now) {
         return Err(GatewayError::refused("签到已失效，请重新签到（9001）"));
     }
     let insurance = (patient.insurance() as i32).to_string();
@@ -48,7 +48,7 @@ async fn read_fee(context: &Context<'_>) -> Result<Fee, GatewayError> {
         amount => amount.min(total),
     };
     let is_pharmacy = context.request.infno.starts_with("21");
-    let fund = if is_pharmacy { 0 } else { in_scope.fen() / FUND_DIVISOR };
+    let fund = if is_pharmacy { 0 } else { in_scope.fen() / FUND_SHARE_DIVISOR };
     let fund = Yuan::from_fen(fund).unwrap_or_default();
     let is_inpatient = context.request.infno.starts_with("23");
     let share = Share {
@@ -60,7 +60,7 @@ async fn read_fee(context: &Context<'_>) -> Result<Fee, GatewayError> {
         own_account: data.text("acct_used_flag").as_deref() != Some("0"),
         // Inpatient messages have no `med_type`.
         med_type: data.text("med_type").or_else(|| is_inpatient.then(|| "21".to_owned())),
-        bill: bill(&context.request.infno, &data)?,
+        bill: bill_number(&context.request.infno, &data)?,
         booked_as: String::new(),
         booked_on: None,
     };
@@ -68,7 +68,7 @@ async fn read_fee(context: &Context<'_>) -> Result<Fee, GatewayError> {
 }
 
 /// The bill number, which prevents a second payment. Each kind of settlement builds it from different fields.
-fn bill(infno: &str, data: &Fields) -> Result<Option<String>, GatewayError> {
+fn bill_number(infno: &str, data: &Fields) -> Result<Option<String>, GatewayError> {
     let names: &[&str] = match infno {
         "2101" | "2102" if data.text("invono").is_some() => &["invono"],
         // A long stay may be settled more than once.
@@ -246,7 +246,7 @@ fn with_amounts(info: Fields, total: i64, fund: i64, parts: Parts, sign: i64, qu
         ("hosp_part_amt", 0),
     ];
     // The fund's ratio is written with two decimals, like an amount.
-    let info =
-        info.with_fen("pool_prop_selfpay", if fund == 0 { 0 } else { 100 / FUND_DIVISOR.cast_signed() });
+    let info = info
+        .with_fen("pool_prop_selfpay", if fund == 0 { 0 } else { 100 / FUND_SHARE_DIVISOR.cast_signed() });
     amounts.into_iter().fold(info, |info, (name, fen)| info.with_fen(name, sign * fen))
 }

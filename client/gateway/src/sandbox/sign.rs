@@ -26,7 +26,7 @@ pub(super) fn sign_out(context: &Context<'_>) -> Result<Output, GatewayError> {
 }
 
 /// True if the operator has signed in within the last two minutes.
-pub(super) fn is_fresh(request: &Request, now: SystemTime) -> bool {
+pub(super) fn has_fresh_sign_in(request: &Request, now: SystemTime) -> bool {
     let signed = request.sign_no.as_deref().and_then(|number| number.parse::<u64>().ok());
     signed.is_some_and(|signed| clock::seconds(now).abs_diff(signed) <= SIGN_IN_LIFETIME.as_secs())
 }

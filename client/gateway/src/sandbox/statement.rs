@@ -215,7 +215,11 @@ pub(super) async fn rows(context: &Context<'_>) -> Result<Output, GatewayError> 
                 differs(&row, Comparison::Differs, "金额不一致，本行为中心端金额")?;
             }
             None => {
-                differs(&theirs, Comparison::InstitutionMore, missing_memo(context, &theirs.setl_id).await?)?;
+                differs(
+                    &theirs,
+                    Comparison::InstitutionMore,
+                    missing_row_memo(context, &theirs.setl_id).await?,
+                )?;
             }
         }
     }
@@ -237,7 +241,7 @@ pub(super) async fn rows(context: &Context<'_>) -> Result<Output, GatewayError> 
 }
 
 /// Explains why a settlement of the hospital is not among the rows.
-async fn missing_memo(context: &Context<'_>, setl_id: &str) -> Result<&'static str, GatewayError> {
+async fn missing_row_memo(context: &Context<'_>, setl_id: &str) -> Result<&'static str, GatewayError> {
     let payment = match ids::position(setl_id) {
         Some(payment) => context.ledger.payment(&payment).await?,
         None => None,

@@ -16,12 +16,13 @@ struct FieldNames {
     output: &'static str,
 }
 
-const OUTPATIENT_NAMES: FieldNames = FieldNames { input: "data", number: "ipt_otp_no", output: "data" };
-const INPATIENT_NAMES: FieldNames = FieldNames { input: "mdtrtinfo", number: "ipt_no", output: "result" };
+const OUTPATIENT_FIELD_NAMES: FieldNames = FieldNames { input: "data", number: "ipt_otp_no", output: "data" };
+const INPATIENT_FIELD_NAMES: FieldNames =
+    FieldNames { input: "mdtrtinfo", number: "ipt_no", output: "result" };
 
 /// Registers a visit. The visit's id follows from the hospital's own number, so nothing is kept.
 pub(super) fn register(context: &Context<'_>) -> Result<Output, GatewayError> {
-    let names = if context.request.infno == "2401" { INPATIENT_NAMES } else { OUTPATIENT_NAMES };
+    let names = if context.request.infno == "2401" { INPATIENT_FIELD_NAMES } else { OUTPATIENT_FIELD_NAMES };
     let data = context.request.input(&[names.input])?;
     let patient = Patient::of(&data)?;
     let number = data.required(names.number)?;
@@ -36,7 +37,7 @@ pub(super) fn register(context: &Context<'_>) -> Result<Output, GatewayError> {
 }
 
 /// Accepts fees. All of them count as covered by the insurance.
-pub(super) fn fees(context: &Context<'_>) -> Result<Output, GatewayError> {
+pub(super) fn accept_fees(context: &Context<'_>) -> Result<Output, GatewayError> {
     let fees = context.request.inputs("feedetail");
     if fees.is_empty() {
         return Err(GatewayError::invalid_field("input.feedetail", "不能为空"));

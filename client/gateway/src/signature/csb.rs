@@ -8,11 +8,11 @@ use base64::engine::general_purpose::STANDARD;
 use ring::hmac;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-const KEY: &str = "_api_access_key";
-const NAME: &str = "_api_name";
-const TIME: &str = "_api_timestamp";
-const VERSION: &str = "_api_version";
-const SIGNATURE: &str = "_api_signature";
+const KEY_HEADER: &str = "_api_access_key";
+const API_NAME_HEADER: &str = "_api_name";
+const TIMESTAMP_HEADER: &str = "_api_timestamp";
+const API_VERSION_HEADER: &str = "_api_version";
+const SIGNATURE_HEADER: &str = "_api_signature";
 /// The API in the requests that [`Family::sign`] signs.
 const TEST_API_NAME: &str = "made-up-api";
 const TEST_API_VERSION: &str = "1.0.0";
@@ -31,7 +31,9 @@ struct SignedHeaders<'a> {
 /// Signs the headers in the order of their names.
 fn signature(secret: &str, headers: &SignedHeaders<'_>) -> String {
     let SignedHeaders { key, name, time, version } = headers;
-    let text = format!("{KEY}={key}&{NAME}={name}&{TIME}={time}&{VERSION}={version}");
+    let text = format!(
+        "{KEY_HEADER}={key}&{API_NAME_HEADER}={name}&{TIMESTAMP_HEADER}={time}&{API_VERSION_HEADER}={version}"
+    );
     let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, secret.as_bytes());
     STANDARD.encode(hmac::sign(&key, text.as_bytes()))
 }
@@ -42,11 +44,11 @@ impl Family for Csb {
     }
 
     fn key<'a>(&self, headers: &'a HeaderMap) -> Option<&'a str> {
-        text(headers, KEY)
+        text(headers, KEY_HEADER)
     }
 
     fn timestamp(&self, headers: &HeaderMap) -> Option<SystemTime> {
-        let millis = text(headers, TIME)?;
+        let millis = text(headers, TIMESTAMP_HEADER)?;
         parse_seconds(millis.get(..millis.len().checked_sub(3)?)?)
     }
 
@@ -56,19 +58,23 @@ impl Family for Csb {
             SignedHeaders { key: &key.id, name: TEST_API_NAME, time: &time, version: TEST_API_VERSION };
         let signature = signature(&key.secret, &signed);
         vec![
-            (KEY, key.id.clone()),
-            (NAME, TEST_API_NAME.to_owned()),
-            (TIME, time),
-            (VERSION, TEST_API_VERSION.to_owned()),
-            (SIGNATURE, signature),
+            (KEY_HEADER, key.id.clone()),
+            (API_NAME_HEADER, TEST_API_NAME.to_owned()),
+            (TIMESTAMP_HEADER, time),
+            (API_VERSION_HEADER, TEST_API_VERSION.to_owned()),
+            (SIGNATURE_HEADER, signature),
         ]
     }
 
     fn is_signed(&self, secret: &str, headers: &HeaderMap, _body: &[u8]) -> bool {
         let value = |name| text(headers, name).unwrap_or_default();
-        let signed =
-            SignedHeaders { key: value(KEY), name: value(NAME), time: value(TIME), version: value(VERSION) };
-        let theirs = text(headers, SIGNATURE).unwrap_or_default();
+        let signed = SignedHeaders {
+            key: value(KEY_HEADER),
+            name: value(API_NAME_HEADER),
+            time: value(TIMESTAMP_HEADER),
+            version: value(API_VERSION_HEADER),
+        };
+        let theirs = text(headers, SIGNATURE_HEADER).unwrap_or_default();
         constant_time_eq(signature(secret, &signed).as_bytes(), theirs.as_bytes())
     }
 }

@@ -7,10 +7,10 @@ use axum::http::HeaderMap;
 use ring::digest;
 use std::time::SystemTime;
 
-const KEY: &str = "x-tif-paasid";
-const TIME: &str = "x-tif-timestamp";
-const NONCE: &str = "x-tif-nonce";
-const SIGNATURE: &str = "x-tif-signature";
+const KEY_HEADER: &str = "x-tif-paasid";
+const TIMESTAMP_HEADER: &str = "x-tif-timestamp";
+const NONCE_HEADER: &str = "x-tif-nonce";
+const SIGNATURE_HEADER: &str = "x-tif-signature";
 
 /// The family TIF.
 #[derive(Clone, Copy, Debug)]
@@ -27,23 +27,31 @@ impl Family for Tif {
     }
 
     fn key<'a>(&self, headers: &'a HeaderMap) -> Option<&'a str> {
-        text(headers, KEY)
+        text(headers, KEY_HEADER)
     }
 
     fn timestamp(&self, headers: &HeaderMap) -> Option<SystemTime> {
-        parse_seconds(text(headers, TIME)?)
+        parse_seconds(text(headers, TIMESTAMP_HEADER)?)
     }
 
     fn sign(&self, key: &Key, _body: &[u8], now: SystemTime, nonce: &str) -> Headers {
         let time = clock::seconds(now).to_string();
         let signature = signature(&time, &key.secret, nonce);
-        vec![(KEY, key.id.clone()), (TIME, time), (NONCE, nonce.to_owned()), (SIGNATURE, signature)]
+        vec![
+            (KEY_HEADER, key.id.clone()),
+            (TIMESTAMP_HEADER, time),
+            (NONCE_HEADER, nonce.to_owned()),
+            (SIGNATURE_HEADER, signature),
+        ]
     }
 
     fn is_signed(&self, secret: &str, headers: &HeaderMap, _body: &[u8]) -> bool {
         let value = |name| text(headers, name).unwrap_or_default();
         // Some programs write capital letters.
-        let theirs = value(SIGNATURE).to_ascii_lowercase();
-        constant_time_eq(signature(value(TIME), secret, value(NONCE)).as_bytes(), theirs.as_bytes())
+        let theirs = value(SIGNATURE_HEADER).to_ascii_lowercase();
+        constant_time_eq(
+            signature(value(TIMESTAMP_HEADER), secret, value(NONCE_HEADER)).as_bytes(),
+            theirs.as_bytes(),
+        )
     }
 }

@@ -5,9 +5,9 @@ use crate::clock;
 use axum::http::HeaderMap;
 use std::time::SystemTime;
 
-const KEY: &str = "x-ca-key";
+const KEY_HEADER: &str = "x-ca-key";
 /// The time, a colon, and the signature.
-const SIGNATURE: &str = "x-ca-signature";
+const SIGNATURE_HEADER: &str = "x-ca-signature";
 
 /// The family x-ca.
 #[derive(Clone, Copy, Debug)]
@@ -26,7 +26,7 @@ impl Family for XCa {
     }
 
     fn key<'a>(&self, headers: &'a HeaderMap) -> Option<&'a str> {
-        text(headers, KEY)
+        text(headers, KEY_HEADER)
     }
 
     fn signs_body(&self) -> bool {
@@ -34,16 +34,16 @@ impl Family for XCa {
     }
 
     fn timestamp(&self, headers: &HeaderMap) -> Option<SystemTime> {
-        parse_seconds(text(headers, SIGNATURE)?.split_once(':')?.0)
+        parse_seconds(text(headers, SIGNATURE_HEADER)?.split_once(':')?.0)
     }
 
     fn sign(&self, key: &Key, body: &[u8], now: SystemTime, _nonce: &str) -> Headers {
         let time = clock::seconds(now).to_string();
-        vec![(KEY, key.id.clone()), (SIGNATURE, signature(&key.secret, &time, body))]
+        vec![(KEY_HEADER, key.id.clone()), (SIGNATURE_HEADER, signature(&key.secret, &time, body))]
     }
 
     fn is_signed(&self, secret: &str, headers: &HeaderMap, body: &[u8]) -> bool {
-        let theirs = text(headers, SIGNATURE).unwrap_or_default();
+        let theirs = text(headers, SIGNATURE_HEADER).unwrap_or_default();
         let (time, _) = theirs.split_once(':').unwrap_or_default();
         constant_time_eq(signature(secret, time, body).as_bytes(), theirs.to_ascii_uppercase().as_bytes())
     }

@@ -112,7 +112,7 @@ impl KeyedRow {
     fn of(rows: &Rows) -> Option<KeyedRow> {
         Some(KeyedRow {
             key: rows.key_hash()?,
-            yields: rows.yields(),
+            yields: rows.is_superseded(),
             line: rows.line(),
             content: rows.content_hash(),
         })

@@ -7,7 +7,7 @@ use spreadsheet::{TableReader, is_remark_heading};
 
 /// Chinese and English words that suggest a column about status, validity or ending. An underscore marks a
 /// word boundary.
-const END_WORDS: [&str; 6] = [
+const STATUS_HEADING_WORDS: [&str; 6] = [
     "状态 绑定情况 审核结果 审批结果 通过 启用",
     "有效 无效 失效 作废 删除 撤销 取消 冲正",
     "停用 暂停 停保 停止 中止 终止 解除 解绑 注销 吊销 结束 截止 到期 死亡",
@@ -61,7 +61,7 @@ pub(super) fn check_unread_columns(header: &TableReader, columns: &[Column]) -> 
                 header.heading(column.en)
             ));
         }
-        if END_WORDS.iter().any(|words| has_any(&words.split(' ').collect::<Vec<_>>())) {
+        if STATUS_HEADING_WORDS.iter().any(|words| has_any(&words.split(' ').collect::<Vec<_>>())) {
             return Err(tr!(
                 "the column {heading:?} is not read, and may say that rows have ended. Export the file without it, and let \
                  the query leave such rows out, or give them their status",

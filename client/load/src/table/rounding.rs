@@ -10,7 +10,7 @@ const MAX_FALSE_POSITIVE_RATE: f64 = 0.002;
 const CARD_DIGITS: usize = 18;
 /// The fewest wrong check digits that prove rounding to a double. About one real number in twenty looks like
 /// a double by chance.
-const MIN_WRONG_DOUBLES: u64 = 3;
+const MIN_DOUBLE_ROUNDING_FAULTS: u64 = 3;
 
 /// A way in which programs lose the last digits of a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub enum Rounding {
 
 impl Rounding {
     /// True if this rounding can result in the number of a document.
-    fn explains(self, document: &IdentityDocument) -> bool {
+    fn could_produce(self, document: &IdentityDocument) -> bool {
         let number = document.number();
         if !document.is_identity_card() || number.len() != CARD_DIGITS {
             return false;
@@ -55,7 +55,7 @@ impl Rounding {
 
 /// The counts of the numbers that a rounding explains.
 #[derive(Clone, Copy, Default)]
-struct Suspects {
+struct SuspectCounts {
     /// The count of those with a wrong check digit.
     wrong: u64,
     right: u64,
@@ -73,7 +73,7 @@ pub fn parse_document(
     let is_wrong = document.oddity() == Some(DocumentFault::CheckDigit);
     if rounding
         .or(is_wrong.then_some(Rounding::Spreadsheet))
-        .is_some_and(|rounding| rounding.explains(&document))
+        .is_some_and(|rounding| rounding.could_produce(&document))
     {
         return Err(DocumentFault::FloatingPoint);
     }
@@ -86,8 +86,8 @@ pub fn parse_document(
 /// Counts the faults of the documents in a list.
 #[derive(Default)]
 pub struct DocumentTally {
-    zeros: Suspects,
-    doubles: Suspects,
+    zeros: SuspectCounts,
+    doubles: SuspectCounts,
     /// The count of all wrong check digits.
     wrong: u64,
     /// The count of the odd numbers, and the line and the fault of the first.
@@ -101,7 +101,7 @@ impl DocumentTally {
         for (rounding, suspects) in
             [(Rounding::Spreadsheet, &mut self.zeros), (Rounding::Double, &mut self.doubles)]
         {
-            if rounding.explains(document) {
+            if rounding.could_produce(document) {
                 suspects.wrong += u64::from(is_wrong);
                 suspects.right += u64::from(document.oddity().is_none());
             }
@@ -116,7 +116,9 @@ impl DocumentTally {
         let DocumentTally { zeros, doubles, wrong, .. } = *self;
         // A list of known exceptions also has wrong check digits, but few of its numbers look like doubles.
         let explains_most = doubles.wrong * 2 > wrong;
-        if doubles.wrong > doubles.right && doubles.wrong - zeros.wrong >= MIN_WRONG_DOUBLES && explains_most
+        if doubles.wrong > doubles.right
+            && doubles.wrong - zeros.wrong >= MIN_DOUBLE_ROUNDING_FAULTS
+            && explains_most
         {
             Some(Rounding::Double)
         } else {

@@ -3,7 +3,7 @@
 
 use super::Table;
 use super::rounding::{self, TrailingZeroTally};
-use crate::kinds::{BENEFICIARY, COMMON, DONOR, PERSON, PersonColumns};
+use crate::kinds::{BENEFICIARY, COMMON_COLUMNS, DONOR, PERSON, PersonColumns};
 use identity::{DocumentFault, IdentityDocument, OddNumbers};
 use ledger::Fen;
 use program::CliError;
@@ -15,7 +15,7 @@ use std::ops::Deref;
 use std::time::SystemTime;
 use uuid::Uuid;
 
-pub(super) const PERSONS: [PersonColumns; 3] = [PERSON, DONOR, BENEFICIARY];
+pub(super) const ALL_PERSON_COLUMNS: [PersonColumns; 3] = [PERSON, DONOR, BENEFICIARY];
 
 /// How a row relates to another row with the same key.
 #[derive(Clone, Copy)]
@@ -51,7 +51,7 @@ impl Rows {
         let parts = table.kind.key;
         // If a file has both the id and the identity document, the document is used, provided that there is a
         // person key.
-        let counts = |names: &&[&'static str]| match PERSONS
+        let counts = |names: &&[&'static str]| match ALL_PERSON_COLUMNS
             .iter()
             .find(|columns| [columns.number, columns.id] == **names)
         {
@@ -60,8 +60,8 @@ impl Rows {
         };
         let is_content = |column: &&Column| {
             !parts.iter().any(|names| names.contains(&column.en))
-                && PERSONS.iter().all(|columns| columns.kind != column.en)
-                && !COMMON.contains(column)
+                && ALL_PERSON_COLUMNS.iter().all(|columns| columns.kind != column.en)
+                && !COMMON_COLUMNS.contains(column)
         };
         let key = parts.iter().filter_map(counts).collect();
         let content = reader.columns().filter(is_content).copied().collect();
@@ -103,7 +103,7 @@ impl Rows {
     /// Checks each cell by the type of its column.
     fn check_cells(&self) -> Result<(), String> {
         self.is_void()?;
-        self.documents_in_use().try_for_each(|columns| match self.document(columns, OddNumbers::Admit) {
+        self.document_columns().try_for_each(|columns| match self.document(columns, OddNumbers::Admit) {
             Err(cause)
                 if self.parse_document(columns, OddNumbers::Admit) == Err(DocumentFault::FloatingPoint) =>
             {
@@ -138,13 +138,15 @@ impl Rows {
     }
 
     /// The columns that name persons by their identity documents.
-    fn documents_in_use(&self) -> impl Iterator<Item = PersonColumns> {
-        PERSONS.into_iter().filter(|columns| self.has(columns.number) && !self.key.contains(&columns.id))
+    fn document_columns(&self) -> impl Iterator<Item = PersonColumns> {
+        ALL_PERSON_COLUMNS
+            .into_iter()
+            .filter(|columns| self.has(columns.number) && !self.key.contains(&columns.id))
     }
 
     /// The documents of the row that are legible.
     pub(super) fn documents(&self) -> impl Iterator<Item = IdentityDocument> {
-        self.documents_in_use().filter_map(|columns| {
+        self.document_columns().filter_map(|columns| {
             IdentityDocument::parse(&self.text(columns.kind), &self.text(columns.number), OddNumbers::Admit)
                 .ok()
         })
@@ -166,7 +168,7 @@ impl Rows {
     }
 
     /// True if a valid row with the same key takes precedence over this one.
-    pub(super) fn yields(&self) -> bool {
+    pub(super) fn is_superseded(&self) -> bool {
         self.is_void() == Ok(true)
             || self.table.kind.yields_with.iter().any(|(name, words)| words.contains(&&*self.text(name)))
     }
@@ -175,7 +177,7 @@ impl Rows {
     pub(super) fn key_hash(&self) -> Option<[u8; 16]> {
         let mut hasher = blake3::Hasher::new();
         for name in &self.key {
-            let part = match PERSONS.into_iter().find(|columns| columns.number == *name) {
+            let part = match ALL_PERSON_COLUMNS.into_iter().find(|columns| columns.number == *name) {
                 Some(columns) => {
                     let document = self.parse_document(columns, OddNumbers::Admit).ok()?;
                     format!("{} {}", document.kind(), document.number())

@@ -129,7 +129,7 @@ impl Change {
     }
 
     /// True if these changes stop a person's aid without ending the insurance.
-    pub(super) fn stop_aid(changes: &[Change]) -> bool {
+    pub(super) fn suspends_aid(changes: &[Change]) -> bool {
         matches!(changes.first(), Some(Change::SetStatus(status)) if *status != Status::Normal)
     }
 

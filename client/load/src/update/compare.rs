@@ -3,12 +3,12 @@
 
 use super::change::{Change, ChangedPerson};
 use super::conflicts::Conflict;
-use super::former::{Claims, Former};
-use super::look_up::{Finding, PersonLine, PersonLookup, Round};
-use super::plan::{Plan, Planner, insured_elsewhere};
-use super::row::{Columns, Facts};
+use super::former::{FormerDocument, FormerDocumentOwners};
+use super::look_up::{LookupResult, PersonLine, PersonLookup, Round};
+use super::plan::{Plan, Planner, insured_elsewhere_message};
+use super::row::{HeadingSummary, InsuranceFacts};
 use super::{RejectedLine, Update, UpdatePlan, UpdateTally};
-use crate::agency::{Agency, MAX_PERSONS_PER_SEARCH, Presence, optional, run_concurrently};
+use crate::agency::{Agency, EnrolmentState, MAX_PERSONS_PER_SEARCH, none_if_not_found, run_concurrently};
 use crate::kinds::PERSON;
 use crate::sorter::ExternalSorter;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -32,18 +32,18 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
         conflicts: ExternalSorter::beside(&table.path),
         waiting: Vec::new(),
     };
-    let claims = &Claims::default();
+    let claims = &FormerDocumentOwners::default();
     let (mut lines, areas) = sort_by_person(update, &mut plan, claims)?;
     let pools = pools(agency, areas).await?;
     let is_of_other_cities = !pools.is_empty()
         && !pools.iter().any(|(area, pool)| agency.scope.contains(area) || agency.scope.contains(pool));
-    let columns = Columns::of(table.header());
+    let columns = HeadingSummary::of(table.header());
     let planner = &Planner {
         scope: &agency.scope,
         columns,
         pools,
-        keeps_offices: agency.has_level(level::MERGERS_KEEP_OFFICES),
-        has_order: agency.has_level(level::INSURANCE_ORDER),
+        keeps_offices: agency.has_rule_level(level::MERGERS_KEEP_OFFICES),
+        has_order: agency.has_rule_level(level::INSURANCE_ORDER),
         today: wire::format_day(agency.clock.today()),
     };
 
@@ -53,7 +53,7 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
         let persons = stream::iter(std::iter::from_fn(|| sorted.next_group(|row| row.person).transpose()));
         let searched = persons.chunks(MAX_PERSONS_PER_SEARCH).then(|persons| async move {
             let persons = persons.into_iter().collect::<Result<Vec<_>, _>>()?;
-            let presence = search(agency, &persons).await?;
+            let presence = look_up_enrolments(agency, &persons).await?;
             Ok::<_, CliError>(stream::iter(persons.into_iter().zip(presence).map(Ok::<_, CliError>)))
         });
         let lookups = searched.try_flatten().map(|searched| async move {
@@ -64,18 +64,18 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
         });
         let mut findings = pin!(lookups.buffer_unordered(MAX_CONCURRENT_LOOKUPS));
         while let Some((finding, rows)) = findings.try_next().await? {
-            if !matches!(finding, Finding::Superseded) {
+            if !matches!(finding, LookupResult::Superseded) {
                 claims.mark_as_current(rows[0].person);
             }
             match finding {
-                Finding::Superseded => plan.add(rows, Ok(Plan::PassedOver))?,
-                Finding::PutOff { current_id } => {
+                LookupResult::Superseded => plan.add(rows, Ok(Plan::PassedOver))?,
+                LookupResult::PutOff { current_id } => {
                     let person = current_id.into_bytes();
                     let is_replaced = person != rows[0].person;
                     rows.into_iter()
                         .try_for_each(|row| lines.add(PersonLine { person, is_replaced, ..row }))?;
                 }
-                Finding::Judged { ends_relations, plan: of_person, waiting } => {
+                LookupResult::Judged { ends_relations, plan: of_person, waiting } => {
                     plan.tally.waiting += waiting.len() as u64;
                     plan.waiting.extend(waiting);
                     plan.ended += u64::from(ends_relations);
@@ -100,15 +100,15 @@ pub(super) async fn compare(update: &Update<'_>) -> Result<UpdatePlan, CliError>
 }
 
 /// For each person's rows: whether the person is enrolled, and which of the former documents in the rows are.
-async fn search(
+async fn look_up_enrolments(
     agency: &Agency,
     persons: &[Vec<PersonLine>],
-) -> Result<Vec<(Presence, Vec<(Former, Presence)>)>, CliError> {
+) -> Result<Vec<(EnrolmentState, Vec<(FormerDocument, EnrolmentState)>)>, CliError> {
     let formers = |rows: &[PersonLine]| rows.iter().filter_map(|row| row.former).collect::<Vec<_>>();
     let own_ids = persons.iter().map(|rows| rows[0].person);
     let former_ids = persons.iter().flat_map(|rows| formers(rows)).map(|former| former.id);
     let ids: Vec<Uuid> = own_ids.chain(former_ids).map(Uuid::from_bytes).collect();
-    let presence = agency.presence(&ids).await?;
+    let presence = agency.enrolment_states(&ids).await?;
     let mut of_formers = presence[persons.len()..].iter().copied();
     let found = persons.iter().zip(&presence).map(|(rows, own)| {
         let formers = formers(rows).into_iter().zip(&mut of_formers);
@@ -122,7 +122,7 @@ async fn search(
 fn sort_by_person(
     update: &Update<'_>,
     plan: &mut UpdatePlan,
-    claims: &Claims,
+    claims: &FormerDocumentOwners,
 ) -> Result<(ExternalSorter<PersonLine>, BTreeSet<String>), CliError> {
     let mut lines = ExternalSorter::beside(&update.table.path);
     let mut areas = BTreeSet::new();
@@ -133,18 +133,18 @@ fn sort_by_person(
         count += 1;
         pass.set(count);
         let line = rows.line();
-        let Some(facts) = rows.parse(Facts::read).map(Option::flatten).transpose() else {
+        let Some(facts) = rows.parse(InsuranceFacts::read).map(Option::flatten).transpose() else {
             plan.tally.passed_over += 1;
             continue;
         };
-        if let Ok(Facts { area: Some(area), .. }) = &facts
+        if let Ok(InsuranceFacts { area: Some(area), .. }) = &facts
             && area.starts_with(update.agency.scope.province())
         {
             areas.insert(area.clone());
         }
         match rows.person(PERSON) {
             Ok(person) => {
-                let former = Former::read(&rows, person);
+                let former = FormerDocument::read(&rows, person);
                 let is_former_unread = former.is_err();
                 let (former, facts) = match former {
                     Ok(former) => (former, facts),
@@ -164,8 +164,8 @@ fn sort_by_person(
             Err(reason) => {
                 // Until this row is corrected, the former document's own row must not end the person's
                 // relations.
-                if let Ok(Some(former)) = Former::read(&rows, Uuid::nil()) {
-                    claims.add_unclear(former);
+                if let Ok(Some(former)) = FormerDocument::read(&rows, Uuid::nil()) {
+                    claims.add_with_unknown_owner(former);
                 }
                 plan.reject(line, reason)?;
             }
@@ -180,7 +180,7 @@ async fn pools(agency: &Agency, areas: BTreeSet<String>) -> Result<HashMap<Strin
     let month = &wire::format_month(agency.clock.today().month());
     let lookups = areas.into_iter().map(|area| async move {
         let mut pool = area.clone();
-        while let Some(record) = optional(agency.reader().area(&pool).await)? {
+        while let Some(record) = none_if_not_found(agency.reader().area(&pool).await)? {
             match record.pool {
                 Some(next) if record.merged_from.is_some_and(|from| from <= *month) => pool = next,
                 _ => return Ok(Some((area, pool))),
@@ -199,7 +199,7 @@ impl UpdatePlan {
             Ok(Plan::PassedOver) => self.tally.passed_over += rows.len() as u64,
             Ok(Plan::Conflict(facts)) => {
                 self.conflicts.add(Conflict::new(rows[0].person, facts))?;
-                self.add(rows, Err(insured_elsewhere()))?;
+                self.add(rows, Err(insured_elsewhere_message()))?;
             }
             Ok(Plan::Changes { line, changes }) => {
                 self.tally.passed_over += rows.len() as u64 - 1;
@@ -208,7 +208,7 @@ impl UpdatePlan {
                     return Ok(());
                 }
                 self.tally.changed += 1;
-                self.stopped += u64::from(Change::stop_aid(&changes));
+                self.stopped += u64::from(Change::suspends_aid(&changes));
                 self.tally.count_changes(&changes);
                 let other_lines = rows.iter().map(|row| row.line).filter(|other| *other != line).collect();
                 self.changed.add(ChangedPerson { line, other_lines, person: rows[0].person, changes })?;

@@ -2,8 +2,8 @@
 //! identity numbers, so it may leave the province.
 
 use super::change::{Change, ChangeKind};
-use super::row::Facts;
-use crate::agency::{describe_refusal, optional};
+use super::row::InsuranceFacts;
+use crate::agency::{describe_refusal, none_if_not_found};
 use crate::kinds::PERSON;
 use crate::output::format_time;
 use crate::sorter::ExternalSorter;
@@ -26,16 +26,16 @@ const HEADINGS: [&str; 8] =
 pub(super) struct Conflict {
     is_alive: bool,
     person: uuid::Bytes,
-    facts: Facts,
+    facts: InsuranceFacts,
 }
 
 impl Conflict {
-    pub fn new(person: uuid::Bytes, facts: Facts) -> Conflict {
+    pub fn new(person: uuid::Bytes, facts: InsuranceFacts) -> Conflict {
         Conflict { is_alive: facts.status != Status::Deceased, person, facts }
     }
 }
 
-fn cells(insurance: Insurance, area: &str, status: Status) -> [String; 3] {
+fn insurance_cells(insurance: Insurance, area: &str, status: Status) -> [String; 3] {
     let kind = (insurance != Insurance::Unspecified).then(|| i32::from(insurance).to_string());
     let word = status.as_str_name().trim_start_matches("INSURANCE_STATUS_").to_lowercase();
     [kind, Some(area.to_owned()), (status != Status::Unspecified).then_some(word)]
@@ -58,7 +58,8 @@ pub(super) fn write(table: &Table, conflicts: ExternalSorter<Conflict>) -> Resul
     let exported_at = format_time(table.exported_at());
     for conflict in conflicts {
         let Conflict { person, facts, .. } = conflict?;
-        let [kind, area, status] = cells(facts.insurance, &facts.area.unwrap_or_default(), facts.status);
+        let [kind, area, status] =
+            insurance_cells(facts.insurance, &facts.area.unwrap_or_default(), facts.status);
         let retired = facts.retired.map_or("", |retired| if retired { "yes" } else { "no" });
         let id = Uuid::from_bytes(person).to_string();
         csv.write_row(&[
@@ -107,21 +108,21 @@ pub struct ConflictResolver {
 }
 
 /// A row of the file.
-struct Claim {
+struct ConflictRow {
     line: u64,
     person: Uuid,
-    facts: Facts,
+    facts: InsuranceFacts,
     is_accepted: bool,
     exported_at: Option<SystemTime>,
 }
 
-impl Claim {
-    fn read(rows: &Rows) -> Result<Claim, String> {
-        Ok(Claim {
+impl ConflictRow {
+    fn read(rows: &Rows) -> Result<ConflictRow, String> {
+        Ok(ConflictRow {
             line: rows.line(),
             is_accepted: rows.flag("accept")?,
             person: rows.person(PERSON)?,
-            facts: Facts::read(rows)?.unwrap_or_default(),
+            facts: InsuranceFacts::read(rows)?.unwrap_or_default(),
             exported_at: rows.exported_at()?,
         })
     }
@@ -144,7 +145,7 @@ impl ConflictResolver {
         let mut claims = Vec::new();
         let mut accepted = std::collections::HashMap::new();
         table.for_each(|rows| {
-            let claim = Claim::read(rows)?;
+            let claim = ConflictRow::read(rows)?;
             if claim.is_accepted
                 && let Some(first) = accepted.insert(claim.person, claim.line)
             {
@@ -155,9 +156,9 @@ impl ConflictResolver {
         })?;
 
         for claim in claims {
-            let record = optional(self.client.person(claim.person).await)?;
+            let record = none_if_not_found(self.client.person(claim.person).await)?;
             let is_outdated = record.as_ref().is_some_and(|record| claim.is_outdated(record));
-            let Claim { line, person, facts, is_accepted, .. } = claim;
+            let ConflictRow { line, person, facts, is_accepted, .. } = claim;
             let decision = match record.as_ref().map(|record| changes(&facts, record)) {
                 None => Decision::Rejected(program::i18n::reason(client::Reason::PersonUnknown).to_string()),
                 Some(Ok(changes)) if changes.is_empty() => Decision::Settled,
@@ -172,8 +173,9 @@ impl ConflictResolver {
                 Some(Ok(changes)) => self.send(person, &changes).await?,
             };
             let record = record.unwrap_or_default();
-            let claim = cells(facts.insurance, &facts.area.unwrap_or_default(), facts.status).join(" ");
-            let ledger = cells(record.insurance(), &record.area, record.status()).join(" ");
+            let claim =
+                insurance_cells(facts.insurance, &facts.area.unwrap_or_default(), facts.status).join(" ");
+            let ledger = insurance_cells(record.insurance(), &record.area, record.status()).join(" ");
             show(Review { line, person, claim, ledger, decision });
         }
         Ok(())
@@ -212,7 +214,7 @@ impl ConflictResolver {
 }
 
 /// The changes that a row requires. The new insurer's next export sets the status.
-fn changes(row: &Facts, person: &v1::Person) -> Result<Vec<Change>, String> {
+fn changes(row: &InsuranceFacts, person: &v1::Person) -> Result<Vec<Change>, String> {
     if row.status == Status::Deceased {
         let registration = (person.status() != Status::Deceased).then_some(Change::RegisterDeath);
         let day = row.died_on.clone().filter(|_| row.died_on != person.died_on);

@@ -1,9 +1,9 @@
 //! Decides what follows from the rows of one person, given the ledger's record. It calls no node.
 
 use super::change::{Change, ChangeKind};
-use super::order::{self, Statement, matches_insurance_of};
-use super::row::{Columns, Facts};
-use crate::agency::Presence;
+use super::order::{self, ParsedRow, matches_insurance_of};
+use super::row::{HeadingSummary, InsuranceFacts};
+use crate::agency::EnrolmentState;
 use crate::scope::Scope;
 use client::{Insurance, InsuranceStatus as Status, v1};
 use ledger::command::InsuranceStatus;
@@ -22,7 +22,7 @@ pub(super) enum Plan {
     /// All rows rank below the insurance that the person has with this agency.
     PassedOver,
     /// Another agency insures the person, and a higher office must decide about this row.
-    Conflict(Facts),
+    Conflict(InsuranceFacts),
 }
 
 impl Plan {
@@ -40,7 +40,7 @@ impl Plan {
 
 pub(super) struct Planner<'a> {
     pub scope: &'a Scope,
-    pub columns: Columns,
+    pub columns: HeadingSummary,
     /// Maps each registered area of the province that the file names to its pooling area after mergers.
     pub pools: HashMap<String, String>,
     /// Whether the rule level lets merged areas keep their offices, and whether it ranks insurances
@@ -56,9 +56,9 @@ impl Planner<'_> {
     /// does for a person of another agency. The error is the reason for which all the rows are rejected.
     pub fn plan(
         &self,
-        mut rows: Vec<Statement>,
+        mut rows: Vec<ParsedRow>,
         person: Option<&v1::Person>,
-        presence: Presence,
+        presence: EnrolmentState,
     ) -> Result<Plan, String> {
         let pool = person.map(|person| &person.area);
         let person = person.filter(|person| self.scope.insures(person)).map(at_offices);
@@ -102,10 +102,10 @@ impl Planner<'_> {
             return Ok(if is_elsewhere { Plan::LeftOut } else { Plan::PassedOver });
         }
 
-        let Statement { line, facts } = order::current_row(&rows, person)?;
+        let ParsedRow { line, facts } = order::prevailing_row(&rows, person)?;
         if let Some(person) = person.filter(|_| facts.status == Status::Terminated && unclear.contains(line))
         {
-            return Err(ends_other_insurance(person));
+            return Err(ends_other_insurance_message(person));
         }
         if let Some((person, other_line)) = person.zip(stopped_in_other_area)
             && facts.status == Status::Terminated
@@ -125,20 +125,24 @@ impl Planner<'_> {
         if let Some(person) = person
             && let Some(area) = self.area_to_confirm(facts, person)
         {
-            return Ok(Plan::Changes { line: *line, changes: self.confirmation(facts, person, area)? });
+            return Ok(Plan::Changes {
+                line: *line,
+                changes: self.confirmation_changes(facts, person, area)?,
+            });
         }
         let changes = match person {
             Some(person) => Some(self.changes(facts, person)?),
-            None => self.enrolment(facts, presence)?,
+            None => self.enrolment_changes(facts, presence)?,
         };
         Ok(changes.map_or(Plan::LeftOut, |changes| Plan::Changes { line: *line, changes }))
     }
 
     /// The line of a stopped insurance of the ledger's kind in another area of the province. The person may
     /// have moved there, which ends no relation, or may have left it long ago.
-    fn stopped_in_other_area(&self, rows: &[Statement], person: &v1::Person) -> Option<u64> {
+    fn stopped_in_other_area(&self, rows: &[ParsedRow], person: &v1::Person) -> Option<u64> {
         let is_next_door = |area: &String| *area != person.area && area.starts_with(self.scope.province());
-        let is_stopped = |row: &Facts| row.status == Status::Stopped && order::is_of_same_kind(row, person);
+        let is_stopped =
+            |row: &InsuranceFacts| row.status == Status::Stopped && order::is_of_same_kind(row, person);
         let found = rows
             .iter()
             .find(|row| is_stopped(&row.facts) && row.facts.area.as_ref().is_some_and(is_next_door));
@@ -147,7 +151,7 @@ impl Planner<'_> {
 
     /// Fails if the only rows that could match the ledger's insurance name no pooling area of the province,
     /// but a district, say. They would look like former insurances.
-    fn check_areas(&self, rows: &[Statement], person: &v1::Person) -> Result<(), String> {
+    fn check_areas(&self, rows: &[ParsedRow], person: &v1::Person) -> Result<(), String> {
         if rows.iter().any(|row| matches_insurance_of(&row.facts, person)) {
             return Ok(());
         }
@@ -160,14 +164,14 @@ impl Planner<'_> {
         self.scope.contains(area) || self.pools.get(area).is_some_and(|pool| self.scope.contains(pool))
     }
 
-    fn is_of_other_agency(&self, row: &Facts) -> bool {
+    fn is_of_other_agency(&self, row: &InsuranceFacts) -> bool {
         row.area.as_ref().is_some_and(|area| area.starts_with(self.scope.province()) && !self.has_area(area))
     }
 
     /// The plan for another agency's person. None if the row may move her here. An unregistered death is
     /// never left out.
-    fn plan_if_insured_elsewhere(&self, row: &Facts, presence: Presence) -> Option<Plan> {
-        let is_in_force = matches!(presence, Presence::InForce(_));
+    fn plan_if_insured_elsewhere(&self, row: &InsuranceFacts, presence: EnrolmentState) -> Option<Plan> {
+        let is_in_force = matches!(presence, EnrolmentState::InForce(_));
         let is_conflict = if row.status != Status::Deceased {
             let is_higher = order::weigh(row, presence.insurance()) == Some(Ordering::Greater);
             is_in_force && !is_higher && !self.is_of_other_agency(row)
@@ -184,17 +188,22 @@ impl Planner<'_> {
 
     /// The row's area, if the row confirms or corrects a provisional enrolment. A death is registered without
     /// confirmation.
-    fn area_to_confirm<'a>(&self, row: &'a Facts, person: &v1::Person) -> Option<&'a str> {
+    fn area_to_confirm<'a>(&self, row: &'a InsuranceFacts, person: &v1::Person) -> Option<&'a str> {
         let is_word =
             person.provisional && row.insurance != Insurance::Unspecified && row.status != Status::Deceased;
         row.area.as_deref().filter(|area| is_word && self.has_area(area))
     }
 
     /// The changes that replace a provisional enrolment with the row's data.
-    fn confirmation(&self, row: &Facts, person: &v1::Person, area: &str) -> Result<Vec<Change>, String> {
+    fn confirmation_changes(
+        &self,
+        row: &InsuranceFacts,
+        person: &v1::Person,
+        area: &str,
+    ) -> Result<Vec<Change>, String> {
         let has_ended = matches!(row.status, Status::Stopped | Status::Terminated);
         if has_ended && !matches_insurance_of(row, person) {
-            return Err(ends_other_insurance(person));
+            return Err(ends_other_insurance_message(person));
         }
         self.check_area(area)?;
 
@@ -212,7 +221,11 @@ impl Planner<'_> {
 
     /// The changes for a person who is not insured with the agency in the ledger. None if the person is left
     /// out.
-    fn enrolment(&self, row: &Facts, presence: Presence) -> Result<Option<Vec<Change>>, String> {
+    fn enrolment_changes(
+        &self,
+        row: &InsuranceFacts,
+        presence: EnrolmentState,
+    ) -> Result<Option<Vec<Change>>, String> {
         if self.is_of_other_agency(row) {
             return Ok(None);
         }
@@ -240,7 +253,7 @@ impl Planner<'_> {
         let retired = row.retired == Some(true);
         let mut changes = vec![Change::Enrol { kind, insurance: row.insurance, area, retired }];
         if row.status == Status::Deceased {
-            changes.extend(self.death(row, &v1::Person::default())?);
+            changes.extend(self.death_changes(row, &v1::Person::default())?);
         } else {
             changes.extend(status_change(row, Status::Normal));
         }
@@ -248,9 +261,9 @@ impl Planner<'_> {
     }
 
     /// The changes for a person who is insured with the agency in the ledger.
-    fn changes(&self, row: &Facts, person: &v1::Person) -> Result<Vec<Change>, String> {
+    fn changes(&self, row: &InsuranceFacts, person: &v1::Person) -> Result<Vec<Change>, String> {
         let changes = match (row.status, person.status()) {
-            (Status::Deceased, _) => return self.death(row, person),
+            (Status::Deceased, _) => return self.death_changes(row, person),
             (Status::Terminated | Status::Unspecified, Status::Terminated | Status::Deceased) => Vec::new(),
             (_, Status::Deceased) => return Err(death_registered_message()),
             (Status::Normal | Status::Arrears | Status::Stopped | Status::Terminated, Status::Frozen) => {
@@ -265,9 +278,9 @@ impl Planner<'_> {
             (Status::Stopped, present)
                 if present != Status::Terminated && !matches_insurance_of(row, person) =>
             {
-                return Err(ends_other_insurance(person));
+                return Err(ends_other_insurance_message(person));
             }
-            (Status::Terminated, _) => return Err(ends_other_insurance(person)),
+            (Status::Terminated, _) => return Err(ends_other_insurance_message(person)),
             _ => self.insurance_changes(row, person)?,
         };
         if !changes.is_empty() && !person.transfer.is_empty() {
@@ -276,7 +289,7 @@ impl Planner<'_> {
         Ok(changes)
     }
 
-    fn death(&self, row: &Facts, person: &v1::Person) -> Result<Vec<Change>, String> {
+    fn death_changes(&self, row: &InsuranceFacts, person: &v1::Person) -> Result<Vec<Change>, String> {
         if row.died_on.as_ref().is_some_and(|day| *day > self.today) {
             return Err(tr!("the day of the death is in the future"));
         }
@@ -287,7 +300,7 @@ impl Planner<'_> {
 
     /// The changes for a row whose insurance has not ended. The move comes last, because an area's agency
     /// cannot act for a person who has left it, and because an open hold prevents it.
-    fn insurance_changes(&self, row: &Facts, person: &v1::Person) -> Result<Vec<Change>, String> {
+    fn insurance_changes(&self, row: &InsuranceFacts, person: &v1::Person) -> Result<Vec<Change>, String> {
         let mut changes = Vec::new();
         let mut area = &person.area;
         let mut status = person.status();
@@ -371,11 +384,11 @@ fn status_after_enrolment(person: &v1::Person) -> Status {
     }
 }
 
-fn status_change(row: &Facts, present: Status) -> Option<Change> {
+fn status_change(row: &InsuranceFacts, present: Status) -> Option<Change> {
     (row.status != Status::Unspecified && row.status != present).then_some(Change::SetStatus(row.status))
 }
 
-fn ends_other_insurance(person: &v1::Person) -> String {
+fn ends_other_insurance_message(person: &v1::Person) -> String {
     tr!(
         "the row stops or ends another insurance than the ledger's, which is {insurance} in {area}: export that one in \
          the same file",
@@ -390,7 +403,7 @@ pub(super) fn death_registered_message() -> String {
     )
 }
 
-pub(super) fn insured_elsewhere() -> String {
+pub(super) fn insured_elsewhere_message() -> String {
     tr!(
         "conflict: the ledger has the person with another agency. Load the row again when that insurance has ended, or \
          have the file of conflicts decided"

@@ -10,7 +10,7 @@ use spreadsheet::Kind;
 use spreadsheet::text::parse_exported_day;
 use spreadsheet::{TableReader, is_remark_heading};
 
-const INSURANCES: &[(Insurance, &[&str])] = &[
+const INSURANCE_WORDS: &[(Insurance, &[&str])] = &[
     (
         Insurance::Employee,
         &["310", "employee", "职工", "职工医保", "职工基本医疗保险", "城镇职工基本医疗保险"],
@@ -20,7 +20,7 @@ const INSURANCES: &[(Insurance, &[&str])] = &[
         &["390", "resident", "居民", "居民医保", "城乡居民", "城乡居民医保", "城乡居民基本医疗保险"],
     ),
 ];
-const STATUSES: &[(Status, &[&str])] = &[
+const STATUS_WORDS: &[(Status, &[&str])] = &[
     (Status::Normal, &["1", "normal", "正常", "正常参保", "参保", "参保缴费"]),
     (Status::Stopped, &["2", "stopped", "停保", "暂停", "暂停参保", "暂停缴费", "中断"]),
     (Status::Arrears, &["arrears", "欠费"]),
@@ -30,28 +30,28 @@ const STATUSES: &[(Status, &[&str])] = &[
 ];
 
 /// The platform's type of the document under which newborns are insured.
-const BIRTH_CERTIFICATE: &str = "990201";
+const BIRTH_CERTIFICATE_TYPE: &str = "990201";
 /// Placeholder dates that databases use instead of null.
 const PLACEHOLDER_DAYS: &[&str] =
     &["00000000", "00010101", "19000101", "19700101", "20991231", "29991231", "99991231"];
 /// The two insurances that the resident insurance has replaced.
 const FORMER_INSURANCES: &[&str] = &["380", "391", "新型农村合作医疗", "城镇居民基本医疗保险"];
 /// The status of a record whose insurance has never begun.
-const NOT_INSURED: &[&str] = &["0", "未参保"];
+const NOT_INSURED_WORDS: &[&str] = &["0", "未参保"];
 /// The headings of columns that are not read, and say nothing about an insurance.
 const DESCRIPTIVE_HEADINGS: &[&str] =
     &["序号", "name", "性别", "gend", "民族", "naty", "出生日期", "brdy", "人员编号", "个人编号", "psn_no"];
 
 /// What the file's headings reveal, for judging whether a row without an insurance or an area is ambiguous.
 #[derive(Default)]
-pub(super) struct Columns {
+pub(super) struct HeadingSummary {
     has_insurance: bool,
     has_area: bool,
     unread: Vec<String>,
 }
 
-impl Columns {
-    pub fn of(header: &TableReader) -> Columns {
+impl HeadingSummary {
+    pub fn of(header: &TableReader) -> HeadingSummary {
         let is_descriptive = |heading: &&str| {
             is_remark_heading(heading) || DESCRIPTIVE_HEADINGS.contains(&heading.to_lowercase().as_str())
         };
@@ -61,11 +61,15 @@ impl Columns {
             .filter(|heading| !is_descriptive(heading))
             .map(str::to_owned)
             .collect();
-        Columns { has_insurance: header.has("insurance"), has_area: header.first_of(AREAS).is_some(), unread }
+        HeadingSummary {
+            has_insurance: header.has("insurance"),
+            has_area: header.first_of(AREAS).is_some(),
+            unread,
+        }
     }
 
     /// Fails if the row lacks its insurance or its area, and an unread column may hold it.
-    pub fn check_no_unread_details(&self, row: &Facts) -> Result<(), String> {
+    pub fn check_no_unread_details(&self, row: &InsuranceFacts) -> Result<(), String> {
         if self.unread.is_empty() || row.insurance != Insurance::Unspecified && row.area.is_some() {
             return Ok(());
         }
@@ -76,7 +80,7 @@ impl Columns {
     }
 
     /// Like `check_no_unread_details`, but also fails if the row's insurance or area cell is empty.
-    pub fn check_complete(&self, row: &Facts) -> Result<(), String> {
+    pub fn check_complete(&self, row: &InsuranceFacts) -> Result<(), String> {
         if self.has_insurance && row.insurance == Insurance::Unspecified
             || self.has_area && row.area.is_none()
         {
@@ -90,7 +94,7 @@ impl Columns {
 
 /// What a row states about a basic insurance. `Unspecified` and `None` mean "not stated".
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-pub(crate) struct Facts {
+pub(crate) struct InsuranceFacts {
     #[serde(with = "by_number")]
     pub insurance: Insurance,
     pub area: Option<String>,
@@ -100,22 +104,26 @@ pub(crate) struct Facts {
     pub died_on: Option<String>,
 }
 
-impl Facts {
+impl InsuranceFacts {
     /// Reads the current row. None if it is about no insurance that the ledger could have.
-    pub fn read(rows: &Rows) -> Result<Option<Facts>, String> {
-        if is_passed_over(rows) {
+    pub fn read(rows: &Rows) -> Result<Option<InsuranceFacts>, String> {
+        if is_irrelevant_insurance(rows) {
             // A death applies to the person, whichever insurance reports it.
             let died_on = read_death_day(rows)?;
             let has_died =
-                died_on.is_some() || rows.word("status", String::new, STATUSES) == Ok(Status::Deceased);
-            return Ok(has_died.then(|| Facts { status: Status::Deceased, died_on, ..Facts::default() }));
+                died_on.is_some() || rows.word("status", String::new, STATUS_WORDS) == Ok(Status::Deceased);
+            return Ok(has_died.then(|| InsuranceFacts {
+                status: Status::Deceased,
+                died_on,
+                ..InsuranceFacts::default()
+            }));
         }
         let insurance = rows.if_filled("insurance", |name| {
-            rows.word(name, || tr!("310 for employees, or 390 for residents"), INSURANCES)
+            rows.word(name, || tr!("310 for employees, or 390 for residents"), INSURANCE_WORDS)
         })?;
         let area = rows.if_filled(rows.first_of(AREAS).unwrap_or("area"), |name| read_area(rows, name))?;
         let status = rows.if_filled("status", |name| {
-            rows.word(name, || tr!("normal, stopped, arrears, frozen, terminated or deceased"), STATUSES)
+            rows.word(name, || tr!("normal, stopped, arrears, frozen, terminated or deceased"), STATUS_WORDS)
         })?;
         let retired = match rows.if_filled("retired", |name| rows.flag(name))? {
             None => rows.if_filled("psn_type", |name| Ok(is_retired(&rows.text(name))))?,
@@ -132,10 +140,10 @@ impl Facts {
             }
             _ if died_on.is_some() => Status::Deceased,
             // The child stays insured under an identity number, whose row may be wrong or come later.
-            Status::Terminated if rows.text(PERSON.kind) == BIRTH_CERTIFICATE => Status::Stopped,
+            Status::Terminated if rows.text(PERSON.kind) == BIRTH_CERTIFICATE_TYPE => Status::Stopped,
             status => status,
         };
-        Ok(Some(Facts { insurance: insurance.unwrap_or_default(), area, status, retired, died_on }))
+        Ok(Some(InsuranceFacts { insurance: insurance.unwrap_or_default(), area, status, retired, died_on }))
     }
 }
 
@@ -145,12 +153,12 @@ fn read_death_day(rows: &Rows) -> Result<Option<String>, String> {
 }
 
 /// True for a supplementary insurance, one that has never begun, and an abolished one that has ended.
-fn is_passed_over(rows: &Rows) -> bool {
+fn is_irrelevant_insurance(rows: &Rows) -> bool {
     let insurance = rows.text("insurance");
     let has_ended =
-        || matches!(rows.word("status", String::new, STATUSES), Ok(Status::Stopped | Status::Terminated));
+        || matches!(rows.word("status", String::new, STATUS_WORDS), Ok(Status::Stopped | Status::Terminated));
     SUPPLEMENTARY_INSURANCES.contains(&&*insurance)
-        || NOT_INSURED.contains(&&*rows.text("status"))
+        || NOT_INSURED_WORDS.contains(&&*rows.text("status"))
         || FORMER_INSURANCES.contains(&&*insurance) && has_ended()
 }
 
@@ -190,6 +198,6 @@ impl ReadRow for ExportRow {
 
     fn read(rows: &Rows) -> Result<ExportRow, String> {
         rows.person(PERSON)?;
-        Facts::read(rows).map(|_| ExportRow)
+        InsuranceFacts::read(rows).map(|_| ExportRow)
     }
 }

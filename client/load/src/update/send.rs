@@ -13,7 +13,7 @@ const BATCH_PERSONS: usize = 2_000;
 const MAX_BATCHES_IN_FLIGHT: usize = 4;
 
 /// A person whose changes are being sent.
-struct Sent {
+struct InFlightPerson {
     person: ChangedPerson,
     /// The number of changes that were applied.
     made: usize,
@@ -39,7 +39,7 @@ pub(super) async fn send_all(
     while let Some(batch) = batches.try_next().await? {
         count += batch.len() as u64;
         pass.set(count);
-        for Sent { person, made, refused } in batch {
+        for InFlightPerson { person, made, refused } in batch {
             tally.count_changes(&person.changes[..made]);
             let Some(refused) = refused else { continue };
 
@@ -64,20 +64,20 @@ pub(super) async fn send_all(
 }
 
 /// Sends the first change of each person in one message, then the second one, and so on.
-async fn send_batch(agency: &Agency, persons: Vec<ChangedPerson>) -> Result<Vec<Sent>, CliError> {
-    let mut batch: Vec<Sent> =
-        persons.into_iter().map(|person| Sent { person, made: 0, refused: None }).collect();
+async fn send_batch(agency: &Agency, persons: Vec<ChangedPerson>) -> Result<Vec<InFlightPerson>, CliError> {
+    let mut batch: Vec<InFlightPerson> =
+        persons.into_iter().map(|person| InFlightPerson { person, made: 0, refused: None }).collect();
     // If a binding has enrolled the new id since the comparison, replacing the id would merge two records.
     let renamed = batch.iter_mut().filter(|sent| sent.person.changes[0].kind() == ChangeKind::IdReplaced);
-    let renamed: Vec<&mut Sent> = renamed.collect();
+    let renamed: Vec<&mut InFlightPerson> = renamed.collect();
     let ids: Vec<_> = renamed.iter().map(|sent| sent.person.person()).collect();
-    for (sent, presence) in renamed.into_iter().zip(agency.presence(&ids).await?) {
+    for (sent, presence) in renamed.into_iter().zip(agency.enrolment_states(&ids).await?) {
         sent.refused = presence.is_enrolled().then(former::both_enrolled_message);
     }
     loop {
         let unrefused = batch.iter().enumerate().filter(|(_, sent)| sent.refused.is_none());
         let calls: Vec<_> = unrefused
-            .filter_map(|(index, Sent { person, made, .. })| {
+            .filter_map(|(index, InFlightPerson { person, made, .. })| {
                 Some((index, person.changes.get(*made)?.call(person.person())))
             })
             .collect();

@@ -3,11 +3,11 @@
 
 use super::change::Change;
 use super::plan::Plan;
-use super::row::Facts;
+use super::row::InsuranceFacts;
 use crate::table::Table;
 use client::{Insurance, InsuranceStatus as Status};
 use ledger::Stamp;
-use ledger::rules::insurer::Present;
+use ledger::rules::insurer::CurrentInsurance;
 use ledger::stamp::DAY_MS;
 use program::CliError;
 use std::path::PathBuf;
@@ -16,21 +16,21 @@ use uuid::Uuid;
 
 /// A deferred row, which a later export must contain again.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Waiting {
+pub(super) struct WaitingRow {
     pub line: u64,
     pub person: Uuid,
     /// The end of the gap. Below rule level 9 it has none.
     pub until: Option<SystemTime>,
 }
 
-pub(super) fn is_resident(row: &Facts) -> bool {
+pub(super) fn is_resident(row: &InsuranceFacts) -> bool {
     (row.insurance, row.status) == (Insurance::Resident, Status::Normal)
 }
 
 /// True if a person is between two jobs once a plan is carried out.
-pub(super) fn is_between_jobs(present: Present, plan: &Plan) -> bool {
+pub(super) fn is_between_jobs(present: CurrentInsurance, plan: &Plan) -> bool {
     let Plan::Changes { changes, .. } = plan else { return present.is_between_jobs() };
-    let in_gap = changes.iter().try_fold(present.is_in_gap(), |in_gap, change| match change {
+    let in_gap = changes.iter().try_fold(present.is_in_job_gap(), |in_gap, change| match change {
         Change::SetStatus(status) => Some(matches!(status, Status::Stopped | Status::Arrears)),
         Change::Enrol { .. } | Change::Terminate | Change::RegisterDeath => None,
         _ => Some(in_gap),
@@ -46,13 +46,13 @@ fn day(end: SystemTime) -> String {
 
 /// Lists the rows beside the table, in place of the list of an earlier run. Returns the path, if there are
 /// any.
-pub(super) fn write(table: &Table, mut rows: Vec<Waiting>) -> Result<Option<PathBuf>, CliError> {
+pub(super) fn write(table: &Table, mut rows: Vec<WaitingRow>) -> Result<Option<PathBuf>, CliError> {
     let path = table.path.with_extension("waiting.csv");
     if rows.is_empty() && !path.exists() {
         return Ok(None);
     }
     rows.sort();
-    let line = |Waiting { line, person, until }: &Waiting| {
+    let line = |WaitingRow { line, person, until }: &WaitingRow| {
         format!("{line},{person},{}\n", until.map(day).unwrap_or_default())
     };
     program::files::replace(

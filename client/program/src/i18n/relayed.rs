@@ -8,7 +8,7 @@
 //! A text without values is a key of the catalogue. Any other one is matched with the few templates of its
 //! [`Source`]. Its values stay as they are, unless the Chinese names their source: `{why:system}`.
 
-use crate::i18n::{PARTS, chinese, fill, is_chinese, literals, placeholders};
+use crate::i18n::{PARTS, chinese, fill_placeholders, is_chinese, literals, placeholders};
 use std::cmp::Reverse;
 
 /// Where a formatted text comes from: the space-separated names of the catalogue parts that hold its
@@ -17,19 +17,19 @@ use std::cmp::Reverse;
 pub struct Source(&'static str);
 
 /// The help and the errors of clap.
-pub const CLAP: Source = Source("clap");
+pub const CLAP_TEXTS: Source = Source("clap");
 /// The problem of a field, which a node or the reader of JSON has found.
-pub const FIELD: Source = Source("field");
+pub const FIELD_ERROR_TEXTS: Source = Source("field");
 /// The reason why a connection or a certificate has failed. Nodes pass these on, too.
 pub const CONNECTION: Source = Source("connection");
 /// The message of a status.
 pub const STATUS: Source = Source("message voters connection");
 /// A note in the status of a node.
-pub const NOTE: Source = Source("note message connection");
+pub const NODE_NOTE_TEXTS: Source = Source("note message connection");
 /// The cause of a node's fault, or its next step.
-pub const FAULT: Source = Source("fault");
+pub const NODE_FAULT_TEXTS: Source = Source("fault");
 /// A step of `gongji cert` that has failed.
-pub const ISSUE: Source = Source("issue");
+pub const CERT_ISSUING_TEXTS: Source = Source("issue");
 /// A duration, or the error of a clock.
 pub const TIME: Source = Source("time");
 
@@ -84,15 +84,16 @@ impl Source {
             };
             values.push((name, value));
         }
-        Some(fill(best.chinese, values))
+        Some(fill_placeholders(best.chinese, values))
     }
 
     /// Finds the matching template with the longest literal prefix, and among those the one whose values are
     /// shortest.
     fn best_match(self, text: &str) -> Option<Match<'_>> {
         let templates = self.0.split(' ').flat_map(|part| &PARTS[part]);
-        let matches = templates
-            .filter_map(|(english, chinese)| Some(Match { english, chinese, values: parse(english, text)? }));
+        let matches = templates.filter_map(|(english, chinese)| {
+            Some(Match { english, chinese, values: match_template(english, text)? })
+        });
         matches.min_by_key(|found| {
             let value_bytes: usize = found.values.iter().map(|named| named.value.len()).sum();
             (Reverse(found.english.find('{')), value_bytes)
@@ -109,7 +110,7 @@ pub fn is_english(text: &str) -> bool {
 }
 
 /// The values in a text with their names, if the text matches the template.
-fn parse<'a>(template: &'a str, text: &'a str) -> Option<Vec<NamedValue<'a>>> {
+fn match_template<'a>(template: &'a str, text: &'a str) -> Option<Vec<NamedValue<'a>>> {
     let literals: Vec<&str> = literals(template).collect();
     let [first, separators @ .., last] = &literals[..] else { return None };
     let mut rest = text.strip_prefix(first)?.strip_suffix(last)?;

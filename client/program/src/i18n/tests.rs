@@ -1,6 +1,6 @@
 //! Tests of templates, of the choice of the language, and of relayed texts.
 
-use super::relayed::{CLAP, CONNECTION, FAULT, FIELD, NOTE, STATUS};
+use super::relayed::{CLAP_TEXTS, CONNECTION, FIELD_ERROR_TEXTS, NODE_FAULT_TEXTS, NODE_NOTE_TEXTS, STATUS};
 use super::*;
 use crate::{message, tr};
 
@@ -51,23 +51,23 @@ fn a_relayed_text_is_matched_with_the_templates_of_its_source() {
         (CONNECTION, "a.crt: it holds no certificate", "a.crt：其中没有证书"),
         (CONNECTION, "a.key: it holds no private key, or one with a password", "a.key：其中没有"),
         (CONNECTION, "a line is not one of a witness policy", "公钥文件"),
-        (FIELD, "not a JSON object: key must be a string (column 2)", "半角双引号中（第 2 列）"),
+        (FIELD_ERROR_TEXTS, "not a JSON object: key must be a string (column 2)", "半角双引号中（第 2 列）"),
         (
-            FIELD,
+            FIELD_ERROR_TEXTS,
             "not a JSON object: invalid type: string \"caller\", expected a map (column 8)",
             "写在一行内",
         ),
-        (FIELD, "not a JSON object: expected `,` or `}` (column 8)", "半角逗号"),
+        (FIELD_ERROR_TEXTS, "not a JSON object: expected `,` or `}` (column 8)", "半角逗号"),
         (STATUS, "node 3 at a:1, its address for other nodes: node 5 answers there", "a:1：应答的是节点 5"),
-        (NOTE, "clock is 3 days ahead: set it (chronyc makestep)", "时钟快 3 天"),
-        (FAULT, "ls -la no leader; give an empty directory", "ls -la no leader；请"),
-        (CLAP, "error: unexpected argument 'it is empty' found", "没有 it is empty 这个参数"),
+        (NODE_NOTE_TEXTS, "clock is 3 days ahead: set it (chronyc makestep)", "时钟快 3 天"),
+        (NODE_FAULT_TEXTS, "ls -la no leader; give an empty directory", "ls -la no leader；请"),
+        (CLAP_TEXTS, "error: unexpected argument 'it is empty' found", "没有 it is empty 这个参数"),
     ] {
         let text = in_chinese(|| source.translate(english));
         assert!(text.contains(chinese), "{text}");
         assert_eq!(source.translate(english), english);
     }
     for other in ["node 5 answers there", "a.crt: something new went wrong"] {
-        assert_eq!(in_chinese(|| FAULT.translate(other)), other);
+        assert_eq!(in_chinese(|| NODE_FAULT_TEXTS.translate(other)), other);
     }
 }

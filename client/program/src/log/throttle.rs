@@ -15,10 +15,10 @@ const INTERVAL: Duration = Duration::from_secs(60);
 const MAX_KINDS: usize = 1_024;
 
 /// Counts events by their kind.
-pub struct Throttle<K>(Mutex<BTreeMap<Option<K>, Written>>);
+pub struct Throttle<K>(Mutex<BTreeMap<Option<K>, LastLine>>);
 
 /// The last line about one kind of event.
-struct Written {
+struct LastLine {
     at: Instant,
     /// The events since then.
     suppressed: u64,
@@ -47,7 +47,7 @@ impl<K: Ord> Throttle<K> {
             last.suppressed += 1;
             return None;
         }
-        let last = kinds.insert(kind, Written { at: now, suppressed: 0 });
+        let last = kinds.insert(kind, LastLine { at: now, suppressed: 0 });
         Some(1 + last.map_or(0, |last| last.suppressed))
     }
 }

@@ -14,20 +14,20 @@ fn quoted_names(message: &str) -> Vec<&str> {
 }
 
 /// The end of a message of the parser, which describes the values that would have been right.
-fn expectation(message: &str) -> &str {
+fn expected_values(message: &str) -> &str {
     message.rsplit_once(", expected ").map_or("", |(_, expected)| expected)
 }
 
 /// The key and the known keys of its section, if the message is about an unknown key.
 pub(super) fn unknown_key(message: &str) -> Option<(&str, Vec<&str>)> {
     let (name, _) = message.strip_prefix("unknown field `")?.split_once('`')?;
-    Some((name, quoted_names(expectation(message))))
+    Some((name, quoted_names(expected_values(message))))
 }
 
 /// Explains a missing or wrong value in a text that is TOML.
 pub(super) fn explain_value(message: &str) -> String {
     let kind = message.split([':', '`']).next().unwrap_or_default().trim();
-    match (kind, expectation(message)) {
+    match (kind, expected_values(message)) {
         ("missing field", _) => tr!("this section needs the key {}", quoted_names(message).concat()),
         ("unknown variant", expected) => tr!("must be one of {}", quoted_names(expected).join(", ")),
         ("invalid socket address syntax", _) => tr!("write the address like \"127.0.0.1:7704\""),

@@ -22,7 +22,7 @@ pub struct Identity<'a> {
 /// TLS 1.2 and 1.3 towards a server. `ca_file` has the authorities that may have signed the server's
 /// certificate, or that certificate itself.
 pub fn client_config(ca_file: &Path, identity: Option<Identity<'_>>) -> Result<ClientConfig, Message> {
-    let verifier = Verifier::new(certificates(ca_file)?).ok_or_else(|| no_certificate(ca_file))?;
+    let verifier = Verifier::new(certificates(ca_file)?).ok_or_else(|| no_certificate_message(ca_file))?;
     let builder = ClientConfig::builder_with_provider(provider());
     let builder = builder.with_safe_default_protocol_versions().expect("ring supports TLS 1.2 and 1.3");
     let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
@@ -53,7 +53,7 @@ pub(crate) fn read(file: &Path) -> Result<Vec<u8>, Message> {
 /// The certificates in a file. There is at least one.
 pub(crate) fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, Message> {
     let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read(file)?).collect();
-    all.ok().filter(|all| !all.is_empty()).ok_or_else(|| no_certificate(file))
+    all.ok().filter(|all| !all.is_empty()).ok_or_else(|| no_certificate_message(file))
 }
 
 pub(crate) fn private_key(file: &Path) -> Result<PrivateKeyDer<'static>, Message> {
@@ -61,6 +61,6 @@ pub(crate) fn private_key(file: &Path) -> Result<PrivateKeyDer<'static>, Message
         .map_err(|_| message!("{} has no key in PEM without a password", file.display()))
 }
 
-pub(crate) fn no_certificate(file: &Path) -> Message {
+pub(crate) fn no_certificate_message(file: &Path) -> Message {
     message!("{} has no certificate in PEM", file.display())
 }

@@ -12,7 +12,7 @@ use x509_parser::time::ASN1Time;
 /// own.
 const HANDSHAKE_EOF: &str = "tls handshake eof";
 /// The command that makes a certificate which is accepted once it is in the CA file.
-const NEW_CERTIFICATE: &str = "openssl req -x509 -newkey rsa:2048 -nodes -days 825 -subj /CN=HOST \
+const NEW_CERTIFICATE_COMMAND: &str = "openssl req -x509 -newkey rsa:2048 -nodes -days 825 -subj /CN=HOST \
      -addext subjectAltName=DNS:HOST -keyout server.key -out server.crt";
 
 /// Finds a failure of TLS among an error and its causes, and says what is wrong and what to do.
@@ -65,13 +65,13 @@ fn handshake_failure(error: &rustls::Error) -> Option<Message> {
         }
         rustls::Error::InvalidMessage(
             InvalidMessage::InvalidContentType | InvalidMessage::UnknownProtocolVersion,
-        ) => no_tls(),
+        ) => no_tls_message(),
         _ => return None,
     })
 }
 
 /// The message for a server that answers without TLS.
-pub fn no_tls() -> Message {
+pub fn no_tls_message() -> Message {
     message!("the server speaks no TLS at this port: check the port, or switch TLS on at the server")
 }
 
@@ -125,7 +125,7 @@ fn refused_certificate(error: &CertificateError) -> Message {
         }
         _ => message!(
             "the server's certificate has a form or an algorithm that cannot be checked, such as SHA-1 or SM2: make a new one, and add it to the CA file: {command}",
-            NEW_CERTIFICATE
+            NEW_CERTIFICATE_COMMAND
         ),
     }
 }

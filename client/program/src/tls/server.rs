@@ -2,9 +2,9 @@
 
 use crate::i18n::Message;
 use crate::message;
-use crate::tls::config::{Identity, certificates, no_certificate, private_key};
+use crate::tls::config::{Identity, certificates, no_certificate_message, private_key};
 use crate::tls::revocation::{RevocationList, revocation_key};
-use crate::tls::{fast_provider, provider};
+use crate::tls::{provider, provider_without_p384};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, UnixTime};
@@ -46,7 +46,7 @@ impl ServerCertificate {
     pub fn read(identity: Identity<'_>, clients: &[&ClientAuthority]) -> Result<ServerCertificate, Message> {
         let Identity { cert_file, key_file } = identity;
         let chain = certificates(cert_file)?;
-        let (_, own) = parse_x509_certificate(&chain[0]).map_err(|_| no_certificate(cert_file))?;
+        let (_, own) = parse_x509_certificate(&chain[0]).map_err(|_| no_certificate_message(cert_file))?;
         let issuers = chain[1..].iter().filter_map(|issuer| parse_x509_certificate(issuer).ok());
         let ends = issuers.map(|(_, issuer)| issuer.validity().not_after.timestamp());
         let expires = ends.fold(own.validity().not_after.timestamp(), i64::min);
@@ -67,7 +67,7 @@ impl ServerCertificate {
             })
         };
         Ok(ServerCertificate {
-            usual: config(fast_provider())?,
+            usual: config(provider_without_p384())?,
             fallback: config(provider())?,
             expires,
             is_rsa,
@@ -109,13 +109,13 @@ impl ClientAuthority {
         let certificates = certificates(ca_file)?;
         let mut roots = RootCertStore::empty();
         for certificate in &certificates {
-            roots.add(certificate.clone()).map_err(|_| no_certificate(ca_file))?;
+            roots.add(certificate.clone()).map_err(|_| no_certificate_message(ca_file))?;
         }
         let lists = crl_file.map(|file| RevocationList::read_all(file, &certificates, ca_file));
         let lists = lists.transpose()?.unwrap_or_default();
 
         let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider());
-        let verifier = builder.build().map_err(|_| no_certificate(ca_file))?;
+        let verifier = builder.build().map_err(|_| no_certificate_message(ca_file))?;
         Ok(ClientAuthority { certificates, verifier, lists })
     }
 

@@ -143,7 +143,7 @@ impl Verifier {
 }
 
 /// The certificate, if it has version 1. rustls cannot read its key.
-fn version_1<'a>(certificate: &'a CertificateDer<'_>) -> Option<X509Certificate<'a>> {
+fn parse_if_version_1<'a>(certificate: &'a CertificateDer<'_>) -> Option<X509Certificate<'a>> {
     parse(certificate).ok().filter(|certificate| certificate.version() == X509Version::V1)
 }
 
@@ -192,7 +192,7 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let Some(owner) = version_1(certificate) else {
+        let Some(owner) = parse_if_version_1(certificate) else {
             return crypto::verify_tls12_signature(message, certificate, signed, &self.algorithms);
         };
         let is_signed = self.algorithms.mapping.iter().any(|(scheme, algorithms)| {
@@ -211,7 +211,7 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let Some(owner) = version_1(certificate) else {
+        let Some(owner) = parse_if_version_1(certificate) else {
             return crypto::verify_tls13_signature(message, certificate, signed, &self.algorithms);
         };
         crypto::verify_tls13_signature_with_raw_key(

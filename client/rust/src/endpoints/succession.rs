@@ -31,9 +31,9 @@ const SURVEY_WAIT: Duration = Duration::from_secs(1);
 /// The timeout for one address's answer. An answer that comes after `SURVEY_WAIT` still counts for later
 /// calls.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-pub(crate) const SERVER_INFO: &str = "/gongji.v1.Cluster/ServerInfo";
+pub(crate) const SERVER_INFO_PATH: &str = "/gongji.v1.Cluster/ServerInfo";
 
-const GET_RESTORE: &str = "/gongji.v1.Query/GetRestore";
+const GET_RESTORE_PATH: &str = "/gongji.v1.Query/GetRestore";
 
 /// One query to every address. It completes when all have answered, or after [`SURVEY_WAIT`].
 type Survey = Shared<BoxFuture<'static, ()>>;
@@ -50,7 +50,7 @@ pub(crate) struct Cluster {
 impl Cluster {
     async fn ask(channel: Channel) -> Result<Cluster, Status> {
         let request = with_timeout(pb::ServerInfoRequest {}, ANSWER_TIMEOUT);
-        let info: pb::ServerInfoResponse = unary(channel, SERVER_INFO, request).await?;
+        let info: pb::ServerInfoResponse = unary(channel, SERVER_INFO_PATH, request).await?;
         Ok(Cluster { ledger: info.ledger, id: info.cluster })
     }
 
@@ -69,7 +69,7 @@ impl Cluster {
 /// transactions may call it.
 async fn has_quorum(channel: Channel) -> bool {
     let request = with_timeout(pb::GetRestoreRequest::default(), ANSWER_TIMEOUT);
-    unary::<_, pb::GetRestoreResponse>(channel, GET_RESTORE, request).await.is_ok()
+    unary::<_, pb::GetRestoreResponse>(channel, GET_RESTORE_PATH, request).await.is_ok()
 }
 
 /// The clusters that a client has seen, shared by all clients derived from it.
@@ -78,11 +78,11 @@ pub(crate) struct ClusterTracker {
     addresses: Vec<String>,
     keyring: Option<Keyring>,
     survey: OnceLock<Survey>,
-    seen: Mutex<Seen>,
+    seen: Mutex<SeenClusters>,
 }
 
 #[derive(Debug, Default)]
-struct Seen {
+struct SeenClusters {
     /// The restored clusters, each with the search for its rival.
     restored: BTreeMap<Cluster, Survey>,
     /// The address of a node that had a quorum although its cluster was restored elsewhere.
@@ -91,7 +91,7 @@ struct Seen {
     by_address: BTreeMap<String, Cluster>,
 }
 
-impl Seen {
+impl SeenClusters {
     fn is_replaced(&self, cluster: &Cluster) -> bool {
         self.restored.keys().any(|restored| restored.replaces(cluster))
     }
@@ -116,7 +116,7 @@ impl ClusterTracker {
         })
     }
 
-    fn seen(&self) -> MutexGuard<'_, Seen> {
+    fn seen(&self) -> MutexGuard<'_, SeenClusters> {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -139,13 +139,13 @@ impl ClusterTracker {
 
     async fn survey_one(self: Arc<Self>, address: String, channel: Channel) {
         if let Ok(cluster) = Cluster::ask(channel).await {
-            self.note(&cluster);
+            self.note_if_restored(&cluster);
             self.seen().by_address.insert(address, cluster);
         }
     }
 
     /// Remembers a restored cluster, and starts the search for its rival.
-    fn note(self: &Arc<Self>, cluster: &Cluster) {
+    fn note_if_restored(self: &Arc<Self>, cluster: &Cluster) {
         if cluster.is_restored() {
             let ask =
                 |address, channel| self.clone().note_if_rival(cluster.clone(), address, channel).boxed();
@@ -186,7 +186,7 @@ impl ClusterTracker {
             Err(status) if status.code() == Code::Unimplemented => Cluster::default(),
             answer => answer?,
         };
-        self.note(&cluster);
+        self.note_if_restored(&cluster);
         if self.addresses.iter().any(|own| own == address) {
             self.seen().by_address.insert(address.to_owned(), cluster.clone());
         }
@@ -247,7 +247,7 @@ mod tests {
         {
             let by_address =
                 ["a", "b", "c"].map(String::from).into_iter().zip(ledgers.map(cluster)).collect();
-            let seen = Seen { by_address, ..Seen::default() };
+            let seen = SeenClusters { by_address, ..SeenClusters::default() };
             assert_eq!(["1", "2"].map(|ledger| !seen.is_outvoted(&cluster(ledger))), used, "{ledgers:?}");
         }
     }

@@ -195,13 +195,13 @@ pub fn continues(old: (u64, &TreeHash), new: (u64, &TreeHash), path: &[TreeHash]
     if old_size > new_size {
         return false;
     }
-    let computed = consistency_roots(old_root, old_size, new_size, Subtree::Leftmost, path);
+    let computed = consistency_roots(old_root, old_size, new_size, SubtreePosition::Leftmost, path);
     computed == Some(Roots { old: *old_root, new: *new_root })
 }
 
 /// Where a subtree lies in the newer tree.
 #[derive(Clone, Copy)]
-enum Subtree {
+enum SubtreePosition {
     /// It begins at the first leaf. If it ends where the older tree does, its hash is the old root, which a
     /// proof leaves out.
     Leftmost,
@@ -222,13 +222,13 @@ fn consistency_roots(
     old_root: &TreeHash,
     old_size: u64,
     size: u64,
-    subtree: Subtree,
+    subtree: SubtreePosition,
     path: &[TreeHash],
 ) -> Option<Roots> {
     if old_size == size {
         return match (subtree, path) {
-            (Subtree::Leftmost, []) => Some(Roots { old: *old_root, new: *old_root }),
-            (Subtree::Inner, [shared]) => Some(Roots { old: *shared, new: *shared }),
+            (SubtreePosition::Leftmost, []) => Some(Roots { old: *old_root, new: *old_root }),
+            (SubtreePosition::Inner, [shared]) => Some(Roots { old: *shared, new: *shared }),
             _ => None,
         };
     }
@@ -241,7 +241,12 @@ fn consistency_roots(
         return Some(Roots { old: left.old, new: parent_hash(&left.new, sibling) });
     }
     // Both trees have the same left half.
-    let right =
-        consistency_roots(old_root, old_size - left_size, size - left_size, Subtree::Inner, lower_path)?;
+    let right = consistency_roots(
+        old_root,
+        old_size - left_size,
+        size - left_size,
+        SubtreePosition::Inner,
+        lower_path,
+    )?;
     Some(Roots { old: parent_hash(sibling, &right.old), new: parent_hash(sibling, &right.new) })
 }

@@ -1,7 +1,7 @@
 //! Certificate authorities, and the names for which they may issue certificates.
 
 use super::Name;
-use super::lists::{DAMAGED, issued_at, lists_in};
+use super::lists::{DAMAGED_MESSAGE, issued_at, lists_in};
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, TrustAnchor, UnixTime};
 use rustls::{CertificateError, DistinguishedName, OtherError};
@@ -104,7 +104,7 @@ impl Authorities {
         for (name, bytes) in files {
             authorities.add(name, bytes).map_err(|error| {
                 if error.is::<pem::Error>() {
-                    format!("{name}: {DAMAGED}")
+                    format!("{name}: {DAMAGED_MESSAGE}")
                 } else {
                     format!("{name}: {error}")
                 }
@@ -120,7 +120,7 @@ impl Authorities {
         let province =
             name.strip_suffix(".crt").filter(|stem| stem.len() == 2).and_then(|stem| stem.parse().ok());
         let is_list = name.ends_with(".crl");
-        let before = self.entries();
+        let before = self.entry_count();
         if name == "ca.crt" || province.is_some() {
             for certificate in CertificateDer::pem_slice_iter(bytes) {
                 let certificate = certificate?;
@@ -140,7 +140,7 @@ impl Authorities {
             return Ok(());
         }
         // The file may be in the middle of being copied.
-        if self.entries() == before { Err("it is empty".into()) } else { Ok(()) }
+        if self.entry_count() == before { Err("it is empty".into()) } else { Ok(()) }
     }
 
     /// The certificates of all authorities.
@@ -178,7 +178,7 @@ impl Authorities {
         }
     }
 
-    fn entries(&self) -> usize {
+    fn entry_count(&self) -> usize {
         self.national.len() + self.provincial.values().map(Vec::len).sum::<usize>() + self.revoked.len()
     }
 
@@ -274,7 +274,7 @@ impl Authorities {
             intermediates.iter().filter_map(|der| Some(EndEntityCert::try_from(der).ok()?.serial().to_vec()));
         let serials: Vec<Vec<u8>> = issuers.chain([end_entity.serial().to_vec()]).collect();
         let is_lifted = |position| {
-            self.lifting_lists(position, &serials)
+            self.lists_lifting_suspension(position, &serials)
                 .any(|later| verify(issuer, anchors, &intermediates, now, Some(later)).is_ok())
         };
         let mut naming = self.revoked.iter().enumerate().filter(|(_, list)| lists_any_serial(list, &serials));
@@ -302,7 +302,7 @@ impl Authorities {
 
     /// The lists that lift a suspension: if the list at `position` has only suspended these certificates
     /// (`certificateHold`), its issuer's later lists that omit them. The caller must verify these lists.
-    fn lifting_lists(
+    fn lists_lifting_suspension(
         &self,
         position: usize,
         serials: &[Vec<u8>],
@@ -434,11 +434,16 @@ pub(super) fn issuer_of(certificate: &CertificateDer<'_>) -> String {
 /// The common name (CN) in a distinguished name, for messages.
 fn common_name(distinguished: &[u8]) -> String {
     // The object identifier 2.5.4.3. A tag, a length and the text follow.
-    const ID: [u8; 5] = [0x06, 0x03, 0x55, 0x04, 0x03];
-    let text = distinguished.windows(ID.len()).position(|part| part == ID).and_then(|at| {
-        let [_tag, length, text @ ..] = distinguished.get(at + ID.len()..)? else { return None };
-        text.get(..usize::from(*length))
-    });
+    const COMMON_NAME_OID: [u8; 5] = [0x06, 0x03, 0x55, 0x04, 0x03];
+    let text = distinguished
+        .windows(COMMON_NAME_OID.len())
+        .position(|part| part == COMMON_NAME_OID)
+        .and_then(|at| {
+            let [_tag, length, text @ ..] = distinguished.get(at + COMMON_NAME_OID.len()..)? else {
+                return None;
+            };
+            text.get(..usize::from(*length))
+        });
     text.map_or_else(
         || "an authority without a name".to_owned(),
         |text| format!("{:?}", String::from_utf8_lossy(text)),

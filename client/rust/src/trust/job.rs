@@ -1,6 +1,6 @@
 //! Certificate names for a *job*: a role, such as gateway or loader, with a subset of its agency's rights.
 
-use super::segment::{digits, is_person};
+use super::segment::{is_valid_login, parse_digits};
 use proto::v1::transaction::Call;
 use proto::v1::{CreditKind, DebitReason, ExportTable};
 use std::fmt;
@@ -72,8 +72,8 @@ impl Office {
     /// Reads `national`, or the code of a province or of an area.
     pub fn parse(code: &str) -> Option<Office> {
         match code.len() {
-            2 => Some(Office::Province(u8::try_from(digits(code, 2)?).ok()?)),
-            6 => Some(Office::Area(u32::try_from(digits(code, 6)?).ok()?)),
+            2 => Some(Office::Province(u8::try_from(parse_digits(code, 2)?).ok()?)),
+            6 => Some(Office::Area(u32::try_from(parse_digits(code, 6)?).ok()?)),
             _ => (code == "national").then_some(Office::National),
         }
     }
@@ -151,7 +151,7 @@ impl Job {
 /// underscores, and no identity number.
 pub fn is_login(person: &str) -> bool {
     let mut numbers = person.split(|character: char| !character.is_ascii_digit());
-    is_person(person)
+    is_valid_login(person)
         && person.len() <= MAX_PERSON_CHARS
         && numbers.all(|digits| digits.len() < IDENTITY_CARD_DIGITS)
 }

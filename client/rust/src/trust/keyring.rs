@@ -13,7 +13,7 @@
 
 use super::authorities::{CertificateRefused, own_names};
 use super::crypto::provider;
-use super::lists::DAMAGED;
+use super::lists::DAMAGED_MESSAGE;
 use super::lists::{is_revocation_list, lists_in};
 use super::{Authorities, Holder, Job, Name, Office};
 use crate::caller::Caller;
@@ -45,12 +45,12 @@ struct Inner {
     pinned: Mutex<Files>,
     /// How often the pinned lists have been set.
     pin_count: AtomicU64,
-    loaded: Mutex<Loaded>,
+    loaded: Mutex<LoadedFiles>,
 }
 
 /// The files as they were last read.
 #[derive(Clone)]
-struct Loaded {
+struct LoadedFiles {
     checked_at: Instant,
     /// True while a thread reloads the files.
     is_reloading: bool,
@@ -176,7 +176,7 @@ impl Keyring {
                 return Err(format!("{name}: {error}"));
             }
             contents.mark_bad_lists_unreadable(&Files::new());
-            Ok(Loaded {
+            Ok(LoadedFiles {
                 checked_at: Instant::now(),
                 is_reloading: false,
                 keys: Arc::new(Keys::of(&contents.files)?),
@@ -191,7 +191,7 @@ impl Keyring {
         }
     }
 
-    fn new(folder: PathBuf, lists: Option<PathBuf>, loaded: Loaded) -> Keyring {
+    fn new(folder: PathBuf, lists: Option<PathBuf>, loaded: LoadedFiles) -> Keyring {
         Keyring(Arc::new(Inner {
             folder,
             lists,
@@ -244,7 +244,7 @@ impl Keyring {
         &self.0.folder
     }
 
-    fn loaded(&self) -> MutexGuard<'_, Loaded> {
+    fn loaded(&self) -> MutexGuard<'_, LoadedFiles> {
         self.0.loaded.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -274,7 +274,7 @@ impl Keyring {
     fn reload(&self) {
         let pinned = self.0.pinned.lock().unwrap_or_else(PoisonError::into_inner);
         // The files are read and parsed without the lock of the keys, so that no caller has to wait.
-        let Loaded { files: previous, keys, .. } = self.loaded().clone();
+        let LoadedFiles { files: previous, keys, .. } = self.loaded().clone();
         let mut contents = self.0.files().unwrap_or_else(|error| FolderContents {
             files: previous.clone(),
             unreadable: BTreeMap::from([(self.0.folder.display().to_string(), error)]),
@@ -303,7 +303,7 @@ impl Keyring {
     }
 
     /// Marks a reload as finished, and returns the lock under which its result is stored.
-    fn finish_reload(&self) -> MutexGuard<'_, Loaded> {
+    fn finish_reload(&self) -> MutexGuard<'_, LoadedFiles> {
         let mut loaded = self.loaded();
         loaded.checked_at = Instant::now();
         loaded.is_reloading = false;
@@ -405,14 +405,14 @@ impl CertificateKeyPair {
     fn of(file: &str, certificate: &[u8], key: &[u8]) -> Result<CertificateKeyPair, String> {
         let wrong = |error: &dyn fmt::Display| format!("{file}.crt: {error}");
         let chain = CertificateDer::pem_slice_iter(certificate).collect::<Result<Vec<_>, _>>();
-        let chain = chain.map_err(|_| wrong(&DAMAGED))?;
+        let chain = chain.map_err(|_| wrong(&DAMAGED_MESSAGE))?;
         let first = chain.first().ok_or_else(|| wrong(&"it holds no certificate"))?;
         let (ledger, names) = own_names(first).map_err(|error| wrong(&error))?;
         let key = PrivateKeyDer::from_pem_slice(key).map_err(|error| match error {
             pem::Error::NoItemsFound => {
                 format!("{file}.key: it holds no private key, or one with a password")
             }
-            _ => format!("{file}.key: {DAMAGED}"),
+            _ => format!("{file}.key: {DAMAGED_MESSAGE}"),
         })?;
         let certified = CertifiedKey::from_der(chain.clone(), key.clone_key(), provider());
         let certified = certified.map_err(|error| match error {
@@ -482,7 +482,7 @@ impl Keys {
                 let (pairs, rejected) = self.merge_pairs(&read, &authorities);
                 // New authorities must not lock out a certificate that works now.
                 let was_accepted =
-                    |file: &str| self.in_file(file).is_some_and(|old| self.authorities.own(old).is_ok());
+                    |file: &str| self.pair_in_file(file).is_some_and(|old| self.authorities.own(old).is_ok());
                 let mut in_use = pairs.iter().filter(|pair| was_accepted(&pair.file));
                 let locked_out =
                     in_use.find_map(|pair| authorities.own(pair).err().filter(|refused| !refused.was_good()));
@@ -541,7 +541,7 @@ impl Keys {
 
     /// Returns the own certificate in a file. A file that was once there counts for as long as the
     /// keyring lives.
-    pub(crate) fn in_file(&self, file: &str) -> Option<&CertificateKeyPair> {
+    pub(crate) fn pair_in_file(&self, file: &str) -> Option<&CertificateKeyPair> {
         self.pairs.iter().find(|pair| pair.file == file).map(|pair| &**pair)
     }
 

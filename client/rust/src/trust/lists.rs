@@ -16,12 +16,12 @@ use webpki::{
     anchor_from_trusted_cert, spki_for_anchor,
 };
 
-const NOT_A_LIST: &str =
+const NOT_A_LIST_MESSAGE: &str =
     "it is damaged, or no full list of version 2, for which OpenSSL needs the setting crlnumber";
-const OTHER_ALGORITHM: &str = "its signature has an algorithm that is not accepted, such as SHA-1, so it revokes nothing: have the list signed with SHA-256 or SM3";
+const BAD_ALGORITHM_MESSAGE: &str = "its signature has an algorithm that is not accepted, such as SHA-1, so it revokes nothing: have the list signed with SHA-256 or SM3";
 
 /// The message for a PEM file that cannot be read. The library's own message would list its bytes.
-pub(super) const DAMAGED: &str = "it is damaged or cut off";
+pub(super) const DAMAGED_MESSAGE: &str = "it is damaged or cut off";
 
 /// The result of checking a revocation list's signature against some authorities.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,8 +41,9 @@ impl ListSignature {
     /// The reason why the list revokes nothing, whoever has signed it.
     pub fn of(list: &[u8], authorities: &[CertificateDer<'_>]) -> Result<ListSignature, &'static str> {
         let signed = SignedList::read(list)?;
-        let list =
-            CertRevocationList::from(BorrowedCertRevocationList::from_der(list).map_err(|_| NOT_A_LIST)?);
+        let list = CertRevocationList::from(
+            BorrowedCertRevocationList::from_der(list).map_err(|_| NOT_A_LIST_MESSAGE)?,
+        );
         let mut signature = ListSignature::UnknownIssuer;
         for (position, authority) in authorities.iter().enumerate() {
             let Ok(authority) = anchor_from_trusted_cert(authority) else { continue };
@@ -66,9 +67,9 @@ struct SignedList<'a> {
 impl<'a> SignedList<'a> {
     /// Reads a list that the check of certificates can use.
     fn read(list: &'a [u8]) -> Result<SignedList<'a>, &'static str> {
-        OwnedCertRevocationList::from_der(list).map_err(|_| NOT_A_LIST)?;
-        let signed = SignedList::split(list).map_err(|_| NOT_A_LIST)?;
-        if signed.algorithms().next().is_some() { Ok(signed) } else { Err(OTHER_ALGORITHM) }
+        OwnedCertRevocationList::from_der(list).map_err(|_| NOT_A_LIST_MESSAGE)?;
+        let signed = SignedList::split(list).map_err(|_| NOT_A_LIST_MESSAGE)?;
+        if signed.algorithms().next().is_some() { Ok(signed) } else { Err(BAD_ALGORITHM_MESSAGE) }
     }
 
     fn split(list: &'a [u8]) -> der::Result<SignedList<'a>> {
@@ -113,7 +114,7 @@ pub(super) fn lists_in(file: &[u8]) -> Result<Vec<CertificateRevocationListDer<'
         Some(0x30) => vec![file.to_vec().into()],
         _ => CertificateRevocationListDer::pem_slice_iter(file)
             .collect::<Result<_, _>>()
-            .map_err(|_| DAMAGED)?,
+            .map_err(|_| DAMAGED_MESSAGE)?,
     };
     lists.iter().try_for_each(|list| SignedList::read(list).map(drop))?;
     if lists.is_empty() { Err("it is empty") } else { Ok(lists) }

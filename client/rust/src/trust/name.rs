@@ -1,7 +1,7 @@
 //! Names in certificates.
 
 use super::job::{Job, Office};
-use super::segment::{digits, is_person};
+use super::segment::{is_valid_login, parse_digits};
 use crate::caller::Caller;
 use std::fmt;
 use std::str::FromStr;
@@ -144,24 +144,24 @@ fn parse(text: &str) -> Option<Name> {
         ("national", None) => Name::National,
         ("platform", None) => Name::Platform,
         ("auditor", None) => Name::Auditor,
-        ("province", Some(code)) => Name::Province(u8::try_from(digits(code, 2)?).ok()?),
-        ("agency", Some(code)) => Name::Agency(u32::try_from(digits(code, 6)?).ok()?),
+        ("province", Some(code)) => Name::Province(u8::try_from(parse_digits(code, 2)?).ok()?),
+        ("agency", Some(code)) => Name::Agency(u32::try_from(parse_digits(code, 6)?).ok()?),
         ("institution", Some(code)) => {
             let number = code.strip_prefix(['H', 'P'])?;
-            digits(number, 11).map(|_| Name::Institution(code.to_owned()))?
+            parse_digits(number, 11).map(|_| Name::Institution(code.to_owned()))?
         }
-        ("node", Some(id)) => Name::Node(digits(id, 8)?),
+        ("node", Some(id)) => Name::Node(parse_digits(id, 8)?),
         ("operator", None) => Name::Operator { province: None, person: None },
         ("operator", Some(rest)) => {
             let (first, second) =
                 rest.split_once('/').map_or((rest, None), |(first, rest)| (first, Some(rest)));
-            let province = digits(first, 2).and_then(|code| u8::try_from(code).ok());
+            let province = parse_digits(first, 2).and_then(|code| u8::try_from(code).ok());
             // "operator/320500" is a mistake, not a person's name.
             if province.is_none() && first.starts_with(|first: char| first.is_ascii_digit()) {
                 return None;
             }
             let person = if province.is_some() { second } else { Some(rest) };
-            if person.is_some_and(|person| !is_person(person)) {
+            if person.is_some_and(|person| !is_valid_login(person)) {
                 return None;
             }
             Name::Operator { province, person: person.map(str::to_owned) }

@@ -261,8 +261,9 @@ impl NodeConnector {
     /// One end refuses the other's certificate.
     pub async fn handshake(&self, stream: TcpStream) -> io::Result<TlsConnection> {
         let keys = self.keyring.reloaded_keys().await;
-        let pair =
-            keys.in_file(&self.file).ok_or_else(|| io::Error::other(format!("{}.crt is gone", self.file)))?;
+        let pair = keys
+            .pair_in_file(&self.file)
+            .ok_or_else(|| io::Error::other(format!("{}.crt is gone", self.file)))?;
         let config = client_config(&keys, pair, self.node).map_err(io::Error::other)?;
         // Nodes are identified by their names, not by their addresses.
         let unspecified = ServerName::IpAddress(std::net::Ipv4Addr::UNSPECIFIED.into());

@@ -5,10 +5,10 @@ use crate::text::is_blank;
 use calamine::{Data, ExcelDateTime};
 
 /// Words in a number format that indicate a unit other than yuan.
-pub(super) const UNITS: [&str; 4] = ["万", "亿", "千元", "百元"];
+pub(super) const NON_YUAN_UNITS: [&str; 4] = ["万", "亿", "千元", "百元"];
 const MAX_PADDED_DIGITS: usize = 64;
 /// The serial number of the first day after the year 9999.
-const END_OF_DATES: f64 = 2_958_466.0;
+const DATE_SERIAL_LIMIT: f64 = 2_958_466.0;
 
 /// What a number format adds to a number.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,7 +34,7 @@ impl NumberFormat {
         let has_literal_point = ["!.", "\\.", "\".\""].iter().any(|point| code.contains(point));
         let divides =
             has_literal_point || code.rsplit(['0', '#']).next().is_some_and(|end| end.starts_with(','));
-        match UNITS.into_iter().find(|unit| code.contains(unit)) {
+        match NON_YUAN_UNITS.into_iter().find(|unit| code.contains(unit)) {
             Some(unit) if !divides => NumberFormat::Unit(unit),
             _ => NumberFormat::Plain,
         }
@@ -67,7 +67,7 @@ fn display_number(number: f64) -> f64 {
 }
 
 fn display_time(time: ExcelDateTime) -> String {
-    if !time.is_datetime() || !(0.0..END_OF_DATES).contains(&time.as_f64()) {
+    if !time.is_datetime() || !(0.0..DATE_SERIAL_LIMIT).contains(&time.as_f64()) {
         return format!("{DATE_MARKER}{time}");
     }
     let (year, month, day, hour, minute, second, _) = time.to_ymd_hms_milli();

@@ -1,6 +1,6 @@
 //! Writes the cells of a sheet as csv, whose lines are the rows of the sheet.
 
-use super::{MERGED_MARKER, damaged, too_large};
+use super::{MERGED_MARKER, damaged, too_large_message};
 use crate::input::MAX_ROW_BYTES;
 use calamine::Dimensions;
 use std::io::{self, Write};
@@ -46,7 +46,7 @@ pub(super) fn write_csv(
         while let Some(cell) = next {
             row_bytes += cell.text.len() as u64;
             if row_bytes > MAX_ROW_BYTES {
-                return Err(too_large());
+                return Err(too_large_message());
             }
             *cell_mut(&mut texts, cell.column) = cell.text;
             next = cells.next_if(|cell| !cell.as_ref().is_ok_and(|cell| cell.row != row)).transpose()?;

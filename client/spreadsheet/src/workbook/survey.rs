@@ -1,8 +1,8 @@
 //! Scans a workbook file before calamine reads it. The scan verifies checksums (calamine stops before the end
 //! of a zip entry), limits the expanded size, and finds number formats (calamine reports them only for xlsx).
 
-use super::display::{NumberFormat, UNITS};
-use super::{damaged, too_large};
+use super::display::{NON_YUAN_UNITS, NumberFormat};
+use super::{damaged, too_large_message};
 use crate::input::Input;
 use encoding_rs::UTF_16LE;
 use quick_xml::events::{BytesStart, Event};
@@ -24,7 +24,7 @@ const MAX_XLSX_ITEMS: u64 = 10_000_000;
 /// The longest text in XML. A spreadsheet allows 32,767 characters in a cell.
 const MAX_TEXT_BYTES: u64 = 1 << 20;
 /// The type of the record that has a number format in xls.
-const FORMAT_RECORD: [u8; 2] = [0x1e, 0x04];
+const XLS_FORMAT_RECORD_TYPE: [u8; 2] = [0x1e, 0x04];
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub enum Format {
@@ -58,8 +58,8 @@ impl Survey {
         check_loaded_size(input)?;
         let file = input.head(MAX_LOADED_FILE_BYTES)?;
         let mut survey = Survey { format: Format::Xls, ..Survey::default() };
-        for code in
-            (0..file.len()).filter_map(|offset| format_code(file[offset..].strip_prefix(&FORMAT_RECORD)?))
+        for code in (0..file.len())
+            .filter_map(|offset| format_code(file[offset..].strip_prefix(&XLS_FORMAT_RECORD_TYPE)?))
         {
             let format = NumberFormat::from_code(&code);
             survey.unseen_formats.has_zeros |= matches!(format, NumberFormat::Padded(2..));
@@ -78,7 +78,7 @@ impl Survey {
                 if name.ends_with("sharedstrings.xml") { MAX_SHARED_STRING_BYTES } else { MAX_PART_BYTES };
             let size = part.size();
             if size > limit {
-                return Err(too_large());
+                return Err(too_large_message());
             }
             let part = part.take(size + 1);
             if ["content.xml", "styles.xml"].contains(&name.as_str()) {
@@ -107,7 +107,7 @@ impl Survey {
             _ => {}
         }
         if self.formulas.max(self.merges).max(self.shared_strings) > MAX_XLSX_ITEMS {
-            Err(too_large())
+            Err(too_large_message())
         } else {
             Ok(())
         }
@@ -178,7 +178,7 @@ impl OdsCellCounter {
             }
             Event::Text(text) if self.copies > 0 => text_bytes = text.len() as u64,
             // Text outside a cell belongs to a number format.
-            Event::Text(text) => formats.has_unit |= UNITS.iter().any(|unit| text.contains(unit)),
+            Event::Text(text) => formats.has_unit |= NON_YUAN_UNITS.iter().any(|unit| text.contains(unit)),
             Event::End(tag) if tag.local_name().as_ref().ends_with("table-cell") => self.copies = 0,
             _ => {}
         }
@@ -186,7 +186,7 @@ impl OdsCellCounter {
         if self.height.saturating_mul(self.width) > MAX_LOADED_CELLS - self.cells {
             return Err(too_many_cells());
         }
-        if self.text_bytes > MAX_LOADED_TEXT_BYTES { Err(too_large()) } else { Ok(()) }
+        if self.text_bytes > MAX_LOADED_TEXT_BYTES { Err(too_large_message()) } else { Ok(()) }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Compares the details pages of two statements by merging their rows in order.
 
 use super::{ColumnDifference, ComparedPage, Diff, Difference, Owners, PageKind};
-use super::{concerns, expected_area, new_diff, open, parse_area};
+use super::{concerns_both_owners, expected_area, new_diff, open, parse_area};
 use crate::data::Parties;
 use crate::words;
 use ledger::Area;
@@ -192,7 +192,7 @@ fn next_row(
     while reader.advance()? {
         let payer = reader.read("payer", expected_area, parse_area)?;
         let payee = reader.read("payee", expected_area, parse_area)?;
-        if !concerns(between, Parties { payer, payee }) {
+        if !concerns_both_owners(between, Parties { payer, payee }) {
             *skipped += 1;
             continue;
         }

@@ -8,7 +8,7 @@
 mod details;
 mod pairs;
 
-use crate::columns::{DETAILS, SUMMARY};
+use crate::columns::{DETAIL_COLUMNS, SUMMARY_COLUMNS};
 use crate::data::{Owner, Parties};
 use ledger::state::Use;
 use ledger::{Area, Province};
@@ -28,11 +28,11 @@ pub struct Diff {
     /// both are compared.
     pub between: Option<Owners>,
     /// Rows that only we have.
-    pub only_ours: RowCount,
+    pub only_ours: RowSum,
     /// Rows that only they have.
-    pub only_theirs: RowCount,
+    pub only_theirs: RowSum,
     /// Rows that differ. The amount is ours minus theirs.
-    pub different: RowCount,
+    pub different: RowSum,
     /// The first differences, in the order of the rows.
     pub differences: Vec<Difference>,
 }
@@ -81,7 +81,7 @@ pub struct StatementId {
 
 /// A number of rows, and their sum in fen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct RowCount {
+pub struct RowSum {
     /// The number of rows.
     pub rows: u64,
     /// Their sum.
@@ -129,13 +129,13 @@ impl PageKind {
     fn kind(self) -> Kind<'static> {
         match self {
             PageKind::Summary => Kind {
-                columns: SUMMARY,
+                columns: SUMMARY_COLUMNS,
                 key: &[&["our area"]],
                 required: &[&["their area"], &["payable"], &["receivable"]],
                 ..Kind::PLAIN
             },
             PageKind::Details => Kind {
-                columns: DETAILS,
+                columns: DETAIL_COLUMNS,
                 key: &[&["row"]],
                 required: &[&["payer"], &["payee"], &["use"], &["amount"]],
                 ..Kind::PLAIN
@@ -144,7 +144,7 @@ impl PageKind {
     }
 }
 
-impl RowCount {
+impl RowSum {
     fn add(&mut self, fen: i128) {
         self.rows += 1;
         self.fen += fen;
@@ -364,15 +364,15 @@ fn new_diff(page: PageKind, ours: ComparedPage, theirs: ComparedPage) -> Result<
         ours,
         theirs,
         between,
-        only_ours: RowCount::default(),
-        only_theirs: RowCount::default(),
-        different: RowCount::default(),
+        only_ours: RowSum::default(),
+        only_theirs: RowSum::default(),
+        different: RowSum::default(),
         differences: Vec::new(),
     })
 }
 
 /// True if a row must be compared, because both statements should have it.
-fn concerns(between: Option<Owners>, Parties { payer, payee }: Parties) -> bool {
+fn concerns_both_owners(between: Option<Owners>, Parties { payer, payee }: Parties) -> bool {
     let is_party = |owner: Owner| owner.contains(payer) || owner.contains(payee);
     between.is_none_or(|owners| is_party(owners.ours) && is_party(owners.theirs))
 }

@@ -1,7 +1,8 @@
 //! Compares the summaries of two statements: the amounts between each two areas, in total and by use.
 
 use super::{
-    ComparedPage, Diff, Difference, Owners, PageKind, concerns, expected_area, new_diff, open, parse_area,
+    ComparedPage, Diff, Difference, Owners, PageKind, concerns_both_owners, expected_area, new_diff, open,
+    parse_area,
 };
 use crate::data::Parties;
 use ledger::state::Use;
@@ -86,7 +87,7 @@ pub fn diff(ours: &Path, theirs: &Path, max_listed: usize) -> Result<Diff, CliEr
 /// Keeps the pairs that both statements should have, and counts them in their page.
 fn retain_shared(pairs: &mut Pairs, between: Option<Owners>, page: &mut ComparedPage) {
     let all = pairs.len();
-    pairs.retain(|parties, _| concerns(between, *parties));
+    pairs.retain(|parties, _| concerns_both_owners(between, *parties));
     page.skipped = (all - pairs.len()) as u64;
     page.rows = pairs.len() as u64;
     page.fen = pairs.values().map(|pair| pair.payable + pair.receivable).sum();

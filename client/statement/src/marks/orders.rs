@@ -3,7 +3,7 @@
 
 use super::MarkEntry;
 use super::{LINES_SHEET, Mark, ORDER_SHEET, read_mark};
-use crate::columns::ORDER;
+use crate::columns::PAYMENT_ORDER_COLUMNS;
 use crate::data::Parties;
 use crate::diff::{StatementId, parse_province};
 use crate::words::{self, Direction};
@@ -37,13 +37,14 @@ pub fn read(input: &Input) -> Result<Vec<Order>, String> {
         &["to the fund"],
     ];
     let mut orders = Vec::new();
-    let mut reader = match TableReader::open(input, &Kind { columns: ORDER, required, ..Kind::PLAIN }) {
-        Ok(reader) => reader,
-        Err(error) => {
-            let names = sheet_names(input).ok().flatten().unwrap_or_default();
-            return if names.iter().any(|name| name == ORDER_SHEET) { Err(error) } else { Ok(orders) };
-        }
-    };
+    let mut reader =
+        match TableReader::open(input, &Kind { columns: PAYMENT_ORDER_COLUMNS, required, ..Kind::PLAIN }) {
+            Ok(reader) => reader,
+            Err(error) => {
+                let names = sheet_names(input).ok().flatten().unwrap_or_default();
+                return if names.iter().any(|name| name == ORDER_SHEET) { Err(error) } else { Ok(orders) };
+            }
+        };
     while reader.advance()? {
         let Some(MarkEntry { mark, number }) = read_mark(&reader)? else { continue };
         let row = reader.line();
@@ -121,7 +122,7 @@ pub fn effective_mark(
 
     // An order pays only the lines that both sides have confirmed.
     let outstanding = line.fen("outstanding")?;
-    if line.cell("confirmed")? != words::CONFIRMED || outstanding == 0 {
+    if line.cell("confirmed")? != words::CONFIRMED_LABEL || outstanding == 0 {
         return Ok(own);
     }
     if own.is_some() {

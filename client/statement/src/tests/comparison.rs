@@ -1,7 +1,7 @@
 //! Tests of comparing two statements.
 
 use super::*;
-use crate::diff::{ColumnDifference, Diff, RowCount};
+use crate::diff::{ColumnDifference, Diff, RowSum};
 use spreadsheet::testing::check_table;
 
 /// The statements of Jiangsu and Henan.
@@ -144,9 +144,9 @@ fn a_pair_that_differs_is_found_by_use_where_its_sum_is_the_same() {
     let pharmacies = 12;
     assert!(change(&[]).is_equal());
     let found = change(&[(receivable, 1)]);
-    assert_eq!(found.different, RowCount { rows: 1, fen: -1 });
+    assert_eq!(found.different, RowSum { rows: 1, fen: -1 });
     let found = change(&[(institutions, 5), (pharmacies, -5)]);
-    assert_eq!(found.different, RowCount { rows: 2, fen: 0 }, "{found:#?}");
+    assert_eq!(found.different, RowSum { rows: 2, fen: 0 }, "{found:#?}");
     assert!(found.differences.iter().all(|line| line.usage.is_some()));
 }
 

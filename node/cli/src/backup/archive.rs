@@ -34,7 +34,7 @@ pub(crate) async fn fill_gaps(nodes: &Nodes, out: &Path, cluster: &str) -> Resul
         if head.from > next {
             let last = head.from - 1;
             let fetch = async |node: &Connection| {
-                archive(node, checked_server_info(node, Some(cluster)).await?, out, next..=last).await
+                archive_range(node, checked_server_info(node, Some(cluster)).await?, out, next..=last).await
             };
             match try_each_node(nodes, fetch).await {
                 Err(Error::LogCompacted(_)) => {
@@ -74,7 +74,8 @@ pub(crate) async fn fetch(nodes: &Nodes, out: &Path, expected: Option<&str>) -> 
         try_each_node(nodes, async |node| archive_new_entries(node, expected, out, &mut gap).await).await;
     if let (Err(_), Some(Gap { cluster, from, until })) = (&result, gap) {
         let after_gap = async |node: &Connection| {
-            archive(node, checked_server_info(node, Some(&cluster)).await?, out, until + 1..=u64::MAX).await
+            archive_range(node, checked_server_info(node, Some(&cluster)).await?, out, until + 1..=u64::MAX)
+                .await
         };
         result = try_each_node(nodes, after_gap).await;
         // Once this archive exists, later runs start after the gap.
@@ -123,7 +124,7 @@ async fn archive_new_entries(
         ))
         .next(format!("gongji backup save --out {place}"))
     })?;
-    let result = archive(node, info, out, archived + 1..=u64::MAX).await;
+    let result = archive_range(node, info, out, archived + 1..=u64::MAX).await;
     let newest = folder.backups.iter().rfind(|(_, head)| head.cluster == cluster && head.index > archived);
     if let (Err(Error::LogCompacted(_)), Some((_, newest))) = (&result, newest) {
         *gap = Some(Gap { cluster, from: archived + 1, until: newest.index });
@@ -175,7 +176,7 @@ async fn read_log(
 }
 
 /// Archives the log entries of one node in a range. Returns none if there are none.
-async fn archive(
+async fn archive_range(
     node: &Connection,
     info: v1::ServerInfoResponse,
     out: &Path,

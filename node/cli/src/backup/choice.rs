@@ -24,7 +24,7 @@ pub struct Choice {
     /// The last log index to restore, or a time in Beijing such as 2027-01-01T09:30:00 [default: all that is
     /// there]
     #[arg(long, value_name = "INDEX|TIME", value_parser = until)]
-    pub(crate) until: Option<Until>,
+    pub(crate) until: Option<RestorePoint>,
     /// The id of the cluster, if the folder has backups of several
     #[arg(long, value_name = "ID")]
     pub(crate) cluster: Option<String>,
@@ -32,16 +32,16 @@ pub struct Choice {
 
 /// The end of a restore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Until {
+pub(crate) enum RestorePoint {
     Index(u64),
     Time(Stamp),
 }
 
 /// Reads an index, or a time.
-fn until(text: &str) -> Result<Until, String> {
-    let index = text.parse().ok().map(Until::Index);
+fn until(text: &str) -> Result<RestorePoint, String> {
+    let index = text.parse().ok().map(RestorePoint::Index);
     index
-        .or_else(|| parse_time(text).map(Until::Time))
+        .or_else(|| parse_time(text).map(RestorePoint::Time))
         .ok_or_else(|| tr!("write a log index, or a time such as 2027-01-01T09:30:00"))
 }
 
@@ -78,10 +78,10 @@ impl Choice {
         self.check_log_folder(&longest.backup.cluster)?;
         let index = match self.until {
             None => return self.check_complete(&all, &longest).map(|()| longest),
-            Some(Until::Index(index)) => index,
-            Some(Until::Time(time)) => self.index_at(&folder, time)?,
+            Some(RestorePoint::Index(index)) => index,
+            Some(RestorePoint::Time(time)) => self.index_at(&folder, time)?,
         };
-        folder.plan_restore(Some(index)).ok_or_else(|| self.out_of_range(index))
+        folder.plan_restore(Some(index)).ok_or_else(|| self.out_of_range_error(index))
     }
 
     /// Fails if the plan would discard a successor cluster's work, unless `--until` is given.
@@ -250,7 +250,7 @@ impl Choice {
     }
 
     /// The error for an `--until` that the chosen backups do not reach.
-    fn out_of_range(&self, until: u64) -> CliError {
+    fn out_of_range_error(&self, until: u64) -> CliError {
         let place = self.from.display();
         let next = format!("gongji backup inspect {place}");
         let message = tr!("no backup in {place} can be restored to log index {until}", place, until);

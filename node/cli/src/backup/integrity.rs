@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 
 const RECORD_EXTENSION: &str = ".checked";
 /// The interval for verifying unchanged archives. Full backups are verified by the daily backup.
-const RECHECK_MS: u64 = 3_600_000;
+const RECHECK_INTERVAL_MS: u64 = 3_600_000;
 
 /// A backup or an archive, as described by its file name alone. It may be quarantined.
 pub(crate) struct NamedFile {
@@ -116,13 +116,13 @@ pub(crate) fn check_heads(path: &Path, read: &BackupFolder, cluster: Option<&str
 
 /// The size and modification time of a file, and when it was found intact.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-struct Checked {
+struct VerifiedFile {
     bytes: u64,
     modified: (i64, i64),
     at_ms: u64,
 }
 
-type Record = BTreeMap<String, Checked>;
+type Record = BTreeMap<String, VerifiedFile>;
 
 /// A missing record counts as empty, so all files are verified.
 fn read_record(path: &Path) -> Record {
@@ -153,11 +153,13 @@ pub(crate) fn verify_latest_files(
         for &path in &needed {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let file = fs::metadata(path).map_err(|error| program::files::io_error("read", path, &error))?;
-            let seen = Checked { bytes: file.len(), modified: (file.mtime(), file.mtime_nsec()), at_ms: now };
-            let is_recent = |known: &Checked| !is_archive(path) || now.abs_diff(known.at_ms) < RECHECK_MS;
+            let seen =
+                VerifiedFile { bytes: file.len(), modified: (file.mtime(), file.mtime_nsec()), at_ms: now };
+            let is_recent =
+                |known: &VerifiedFile| !is_archive(path) || now.abs_diff(known.at_ms) < RECHECK_INTERVAL_MS;
             if record
                 .get(&name)
-                .is_some_and(|known| seen == Checked { at_ms: now, ..*known } && is_recent(known))
+                .is_some_and(|known| seen == VerifiedFile { at_ms: now, ..*known } && is_recent(known))
             {
                 continue;
             }

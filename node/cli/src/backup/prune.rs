@@ -1,6 +1,6 @@
 //! Deletes the files that no restore needs any more.
 
-use crate::backup::SCRATCH_NAME;
+use crate::backup::SCRATCH_DIR_PREFIX;
 use crate::backup::folder::LockedFile;
 use crate::backup::integrity::{named_files, verify_or_quarantine};
 use crate::fault::from_fault;
@@ -13,11 +13,11 @@ use program::files::io_error;
 use std::path::{Path, PathBuf};
 
 /// A cluster that has had a backup within this time may still run.
-const RUNNING_MS: u64 = 2 * 86_400_000;
+const ACTIVE_CLUSTER_WINDOW_MS: u64 = 2 * 86_400_000;
 
 /// What must stay restorable.
 #[derive(Clone)]
-pub(crate) struct Retention {
+pub(crate) struct RetentionPolicy {
     pub cluster: String,
     /// The id of the ledger's first cluster.
     pub ledger: String,
@@ -28,7 +28,7 @@ pub(crate) struct Retention {
 
 /// Deletes the temporary files that killed runs have left.
 pub(crate) fn remove_leftovers(out: &Path) {
-    crate::temp_dir::remove_abandoned(SCRATCH_NAME, out);
+    crate::temp_dir::remove_abandoned(SCRATCH_DIR_PREFIX, out);
     for part in ["backup.part", "log.part"].map(|name| out.join(name)) {
         if part.exists() {
             // This fails while another command writes the file.
@@ -38,8 +38,8 @@ pub(crate) fn remove_leftovers(out: &Path) {
 }
 
 /// Deletes the files before the oldest full backup that is needed, once that one has proved to be intact.
-pub(crate) fn prune(out: &Path, retention: &Retention) -> Result<(), CliError> {
-    let Retention { cluster, keep_from, tested, .. } = retention;
+pub(crate) fn prune(out: &Path, retention: &RetentionPolicy) -> Result<(), CliError> {
+    let RetentionPolicy { cluster, keep_from, tested, .. } = retention;
     loop {
         let mut folder = BackupFolder::list(out).map_err(from_fault)?;
         folder
@@ -65,7 +65,7 @@ pub(crate) fn prune(out: &Path, retention: &Retention) -> Result<(), CliError> {
 }
 
 /// Prints the kept full backups. Warns if a missing test restore prevents pruning.
-pub(crate) fn report_retention(out: &Path, retention: &Retention) -> Result<(), CliError> {
+pub(crate) fn report_retention(out: &Path, retention: &RetentionPolicy) -> Result<(), CliError> {
     let folder = BackupFolder::list(out).map_err(from_fault)?;
     let is_full = |head: &&BackupHead| head.cluster == retention.cluster && head.base.is_none();
     let full: Vec<&BackupHead> = folder.backups.iter().map(|(_, head)| head).filter(is_full).collect();
@@ -85,13 +85,13 @@ pub(crate) fn report_retention(out: &Path, retention: &Retention) -> Result<(), 
     Ok(())
 }
 
-impl Retention {
+impl RetentionPolicy {
     /// The clusters from before a restore, whose last backups are outdated.
     fn former_clusters<'a>(&self, folder: &'a BackupFolder, oldest: &BackupHead) -> Vec<&'a String> {
         let is_former = |newest: &&BackupHead| {
             (newest.cluster == self.ledger || Restore::of(&newest.cluster).is_some())
                 && newest.index < oldest.index
-                && newest.written.max(newest.ledger_time) + RUNNING_MS < self.keep_from.0
+                && newest.written.max(newest.ledger_time) + ACTIVE_CLUSTER_WINDOW_MS < self.keep_from.0
         };
         folder.newest_backups().into_iter().filter(is_former).map(|head| &head.cluster).collect()
     }

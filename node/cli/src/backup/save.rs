@@ -79,7 +79,7 @@ pub(crate) async fn store(nodes: &Nodes, out: &Path, changes: bool) -> Result<Sa
         let base = if changes { newest_full_backup(node, out).await? } else { None };
         match base {
             Some((base, index)) => save_changes(node, &target, &base, index).await,
-            None => save_from(node, &target, None).await,
+            None => save_from_node(node, &target, None).await,
         }
     };
     let NodeResult { value: saved, freshness } = try_each_node(nodes, save).await?;
@@ -108,12 +108,12 @@ async fn save_changes(
     base: &Path,
     index: u64,
 ) -> Result<SavedBackup, Error> {
-    let saved = save_from(node, target, Some(index)).await;
+    let saved = save_from_node(node, target, Some(index)).await;
     match &saved {
         Ok(changes) if changes.head.base.is_some() => touch(base),
         Err(Error::Fault(_)) => {
             if let Err(damage) = backup::verify_backup(base) {
-                let whole = save_from(node, target, None).await?;
+                let whole = save_from_node(node, target, None).await?;
                 if whole.path != base {
                     quarantine(base, &from_fault(damage))?;
                 }
@@ -137,7 +137,11 @@ async fn request_backup(
 }
 
 /// Takes a backup from one node, or the changes since a log index.
-async fn save_from(node: &Connection, target: &Target, since: Option<u64>) -> Result<SavedBackup, Error> {
+async fn save_from_node(
+    node: &Connection,
+    target: &Target,
+    since: Option<u64>,
+) -> Result<SavedBackup, Error> {
     let mut responses =
         request_backup(node, since).await.map_err(|status| Error::from_status(&status, node))?;
     let bar = show::progress_bar("{wide_bar} {bytes}/{total_bytes}  {eta}");

@@ -6,7 +6,7 @@
 
 use crate::backup::folder::check_exists;
 use crate::backup::nodes::try_each_node;
-use crate::backup::prune::{Retention, prune, remove_leftovers, report_retention};
+use crate::backup::prune::{RetentionPolicy, prune, remove_leftovers, report_retention};
 use crate::backup::replaced::{schedule_path, successor};
 use crate::backup::save;
 use crate::backup::schedule::{DAY_MS, Folder, Schedule, Step};
@@ -100,7 +100,7 @@ impl Service<'_> {
         }
 
         let is_full_lost = match schedule.full_index {
-            Some(index) => self.full_backup(index)?.is_none(),
+            Some(index) => self.find_full_backup(index)?.is_none(),
             None => false,
         };
         let has_gap = matches!(archived, Err(Error::LogCompacted(_) | Error::NoBackup(_)));
@@ -126,7 +126,7 @@ impl Service<'_> {
         schedule.verified = self.now;
         let mut just_read = vec![saved.path];
         if let Some(base) = &saved.head.base {
-            just_read.extend(self.full_backup(base.index)?);
+            just_read.extend(self.find_full_backup(base.index)?);
         } else {
             schedule.full_verified = self.now;
             schedule.full_index = Some(saved.head.index);
@@ -141,7 +141,7 @@ impl Service<'_> {
         self.confirm().await
     }
 
-    fn full_backup(&self, index: u64) -> Result<Option<PathBuf>, Error> {
+    fn find_full_backup(&self, index: u64) -> Result<Option<PathBuf>, Error> {
         let mut backups = BackupFolder::list(&self.args.out)?.backups.into_iter();
         let found = backups
             .find(|(_, head)| head.cluster == self.cluster && head.index == index && head.base.is_none());
@@ -151,7 +151,7 @@ impl Service<'_> {
     /// Deletes outdated files. Their age is judged by the earlier of this machine's clock and the cluster's.
     async fn prune(&self) -> Result<(), Error> {
         let now = self.now.min(clock::now().0);
-        let retention = Retention {
+        let retention = RetentionPolicy {
             cluster: self.cluster.clone(),
             ledger: self.ledger.clone(),
             keep_from: Stamp(now.saturating_sub(u64::from(self.args.keep) * DAY_MS)),

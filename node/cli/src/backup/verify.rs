@@ -1,7 +1,7 @@
 //! `gongji backup verify`: test restores, which change nothing.
 
 use crate::audit_report;
-use crate::backup::SCRATCH_NAME;
+use crate::backup::SCRATCH_DIR_PREFIX;
 use crate::backup::choice::{Choice, no_intact_backup};
 use crate::backup::folder::scratch_parents;
 use crate::backup::inspect::describe;
@@ -61,8 +61,8 @@ pub fn verify(choice: &Choice, scratch: Option<&Path>) -> Result<(), CliError> {
 pub(crate) fn test_restore(plan: &RestorePlan, scratch: Option<&Path>) -> Result<(), CliError> {
     let without_room = &tr!("--scratch with a folder on a disk that has room");
     let parents = scratch.map_or_else(|| scratch_parents(&plan.path), |parent| vec![parent.into()]);
-    let scratch = TempDir::new(SCRATCH_NAME, &parents).map_err(|error| error.next(without_room))?;
-    check_room(plan, scratch.path()).map_err(|error| error.next(without_room))?;
+    let scratch = TempDir::new(SCRATCH_DIR_PREFIX, &parents).map_err(|error| error.next(without_room))?;
+    check_disk_space(plan, scratch.path()).map_err(|error| error.next(without_room))?;
     let state = rebuild(plan, scratch.path()).map_err(from_fault)?;
     let report = node::offline::audit::audit(&state, plan.backup.node, &AuditProgress::default());
     state.close();
@@ -80,7 +80,7 @@ pub(crate) fn test_restore(plan: &RestorePlan, scratch: Option<&Path>) -> Result
 
 /// Refuses a test restore that could fill its disk. On the disk of the backups, it also leaves room for the
 /// next full one.
-fn check_room(plan: &RestorePlan, scratch: &Path) -> Result<(), CliError> {
+fn check_disk_space(plan: &RestorePlan, scratch: &Path) -> Result<(), CliError> {
     let folder = BackupFolder::list(folder_of(&plan.path)).map_err(from_fault)?;
     let base = folder.backups.iter().find(|(_, head)| head.is_base_of(&plan.backup)).map(|(path, _)| path);
     let mut bytes = 0;

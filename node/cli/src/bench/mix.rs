@@ -1,7 +1,7 @@
 //! Reads the share of each kind of transaction.
 
 use crate::cli_error::nearest;
-use workload::{Kind, Mix};
+use workload::{Kind, RequestMix};
 
 /// The mix of a province set up as recommended.
 pub const DEFAULT: &str = "bill=70,revise=20,fund_quota=10";
@@ -16,7 +16,7 @@ const KINDS: [(&str, Kind); 6] = [
 ];
 
 /// Reads weights by name, such as [`DEFAULT`].
-pub fn parse(text: &str) -> Result<Mix, String> {
+pub fn parse(text: &str) -> Result<RequestMix, String> {
     let mut weights = KINDS.map(|(_, kind)| (kind, 0));
     for part in text.split(',') {
         let (name, weight) = part.split_once('=').ok_or_else(|| format!("write it like {DEFAULT}"))?;
@@ -34,7 +34,7 @@ pub fn parse(text: &str) -> Result<Mix, String> {
     if weights.iter().any(|(_, weight)| *weight > 1_000_000) {
         return Err("a weight is at most 1000000".into());
     }
-    Ok(Mix(weights.into_iter().filter(|(_, weight)| *weight > 0).collect()))
+    Ok(RequestMix(weights.into_iter().filter(|(_, weight)| *weight > 0).collect()))
 }
 
 #[cfg(test)]
@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn a_mix_is_weights_by_name() {
-        let mix = Mix(vec![(Kind::Bill, 70), (Kind::Revise, 20), (Kind::FundQuota, 10)]);
+        let mix = RequestMix(vec![(Kind::Bill, 70), (Kind::Revise, 20), (Kind::FundQuota, 10)]);
         assert_eq!(parse(DEFAULT), Ok(mix));
         for bad in ["", "settle", "settle=x", "setle=1", "settle=0", "settle=-1", "settle=99999999"] {
             assert!(parse(bad).is_err(), "{bad}");

@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 use testbed::cluster::{Cluster, ProxyAddresses, READY_TIMEOUT, Settings};
 use testbed::delay::Relays;
 use testbed::setup::{create_families, create_funded_families, hold_externally, register};
-use workload::{Family, Kind, Mix, Plan, TrafficProfile};
+use workload::{Family, Kind, Plan, RequestMix, TrafficProfile};
 
 /// The balance of each donor's account and of each quota, in fen. It is enough for hours of traffic.
 const CREDIT_FEN: u64 = 10_000_000 * 100;
@@ -60,7 +60,7 @@ pub struct BenchArgs {
     /// Share of each kind of transaction. Accounts are held externally, unless the mix has settle, refund or
     /// set_quota
     #[arg(long, default_value = mix::DEFAULT, value_parser = mix::parse)]
-    mix: Mix,
+    mix: RequestMix,
     /// Callers at once [default: 256, with batches 8]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     clients: Option<u16>,
@@ -238,14 +238,14 @@ async fn measure(args: BenchArgs) -> Result<Exit> {
     if mode == Mode::Http && exit == Exit::Done {
         workload.mode = mode;
         let (http, exit) = measure_once(&client, &families, &workload, &nodes, args.output).await?;
-        eprintln!("{}", report::ratio(&grpc, &http));
+        eprintln!("{}", report::compare_http_with_grpc(&grpc, &http));
         return Ok(exit);
     }
     Ok(exit)
 }
 
 /// Opens the areas, and creates the families with the kind of accounts that the mix is for.
-async fn populate(client: &Client, plan: &Plan, mix: &Mix) -> Result<Arc<[Family]>, testbed::Error> {
+async fn populate(client: &Client, plan: &Plan, mix: &RequestMix) -> Result<Arc<[Family]>, testbed::Error> {
     if mix.0.iter().any(|(kind, _)| matches!(kind, Kind::Settle | Kind::Refund | Kind::SetQuota)) {
         register(client, None, &plan.areas).await?;
         return create_families(client, None, plan).await;

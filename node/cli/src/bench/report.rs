@@ -41,8 +41,8 @@ pub fn json(workload: &Workload, measured: &Measurement, status: &v1::StatusResp
         "per_second": measured.per_second().round(),
         "latency_ms": latency,
         "cpu_us_per_transaction": {
-            "nodes": round(measured.per_transaction(measured.cpu_nodes)),
-            "client": round(measured.per_transaction(measured.cpu_client)),
+            "nodes": round(measured.cpu_micros_per_transaction(measured.cpu_nodes)),
+            "client": round(measured.cpu_micros_per_transaction(measured.cpu_client)),
         },
         "memory_mib": { "node_max": round(mib(measured.node_memory)), "client": round(mib(measured.client_memory)) },
         "done": measured.counts.done,
@@ -55,7 +55,7 @@ pub fn json(workload: &Workload, measured: &Measurement, status: &v1::StatusResp
 }
 
 /// Compares HTTP with gRPC.
-pub fn ratio(grpc: &Measurement, http: &Measurement) -> String {
+pub fn compare_http_with_grpc(grpc: &Measurement, http: &Measurement) -> String {
     let p99 = |measured: &Measurement| measured.latency.value_at_percentile(99.0) as f64;
     format!(
         "HTTP and JSON: {:.0} % of the transactions a second of gRPC, and {:.2} times its p99",
@@ -96,11 +96,11 @@ pub fn table(workload: &Workload, measured: &Measurement, status: &v1::StatusRes
         format!("{}  max {:.1}", latencies.join("  "), measured.latency.max() as f64 / 1_000.0),
     );
 
-    let client = measured.per_transaction(measured.cpu_client);
+    let client = measured.cpu_micros_per_transaction(measured.cpu_client);
     let cpu = if workload.node_pids.is_empty() {
         format!("client {client:.1} (that of the nodes is known with --local only)")
     } else {
-        let nodes = measured.per_transaction(measured.cpu_nodes);
+        let nodes = measured.cpu_micros_per_transaction(measured.cpu_nodes);
         let each = nodes / workload.node_pids.len() as f64;
         format!("nodes {nodes:.1} ({each:.1} each), client {client:.1}, together {:.1}", nodes + client)
     };

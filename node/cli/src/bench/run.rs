@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::{Duration, Instant};
 use testbed::process;
 use tokio::task::JoinSet;
-use workload::{Creation, Family, Traffic, TrafficProfile};
+use workload::{CreatedRecord, Family, Traffic, TrafficProfile};
 
 /// The way in which transactions are sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -107,7 +107,7 @@ impl Measurement {
     }
 
     /// CPU per transaction, in microseconds.
-    pub fn per_transaction(&self, cpu: Duration) -> f64 {
+    pub fn cpu_micros_per_transaction(&self, cpu: Duration) -> f64 {
         cpu.as_secs_f64() * 1e6 / (self.decided().max(1)) as f64
     }
 }
@@ -116,9 +116,9 @@ impl Measurement {
 const MAX_LATENCY_MICROS: u64 = 600_000_000;
 
 /// The phases that callers see: warm up, measure, stop.
-const WARM_UP: u8 = 0;
-const MEASURE: u8 = 1;
-const STOP: u8 = 2;
+const PHASE_WARM_UP: u8 = 0;
+const PHASE_MEASURE: u8 = 1;
+const PHASE_STOP: u8 = 2;
 
 /// Runs the workload, and returns its measurement.
 pub async fn run(
@@ -126,7 +126,7 @@ pub async fn run(
     families: &Arc<[Family]>,
     workload: &Workload,
 ) -> Result<Measurement, CliError> {
-    let phase = Arc::new(AtomicU8::new(WARM_UP));
+    let phase = Arc::new(AtomicU8::new(PHASE_WARM_UP));
     let submitter = client.submitter();
     let schedule = workload
         .rate
@@ -154,9 +154,9 @@ pub async fn run(
     let nodes_cpu_before = cpu(&workload.node_pids);
     let client_cpu_before = process::cpu_time(own_pid);
     let started = Instant::now();
-    phase.store(MEASURE, Ordering::Relaxed);
+    phase.store(PHASE_MEASURE, Ordering::Relaxed);
     tokio::time::sleep(workload.duration).await;
-    phase.store(STOP, Ordering::Relaxed);
+    phase.store(PHASE_STOP, Ordering::Relaxed);
     let elapsed = started.elapsed();
     let cpu_nodes = cpu(&workload.node_pids).saturating_sub(nodes_cpu_before);
     let cpu_client = process::cpu_time(own_pid).saturating_sub(client_cpu_before);
@@ -216,7 +216,7 @@ struct Caller {
 impl Caller {
     /// Waits until the next call is due. Returns none at the end.
     async fn next_turn(&self) -> Option<Turn> {
-        if self.phase() == STOP {
+        if self.phase() == PHASE_STOP {
             return None;
         }
         match &self.schedule {
@@ -244,17 +244,18 @@ impl Caller {
                 Mode::Unary | Mode::Batch => self.client.submit(&prepared).await,
             };
             self.record_latency(sent_at);
-            self.record_result(Creation::of(transaction), result);
+            self.record_result(CreatedRecord::of(transaction), result);
         }
         (self.counts, self.latencies)
     }
 
     async fn send_batches(mut self, size: usize) -> (Counts, Vec<u32>) {
         while let Some(turn) = self.next_turn().await {
-            // Keep only each `Creation`: a thousand whole transactions would not fit into the CPU cache.
+            // Keep only each `CreatedRecord`: a thousand whole transactions would not fit into the CPU cache.
             let transactions = (0..size).map(|_| self.next_transaction());
-            let (creations, batch): (Vec<_>, Vec<_>) =
-                transactions.map(|(transaction, prepared)| (Creation::of(transaction), prepared)).unzip();
+            let (creations, batch): (Vec<_>, Vec<_>) = transactions
+                .map(|(transaction, prepared)| (CreatedRecord::of(transaction), prepared))
+                .unzip();
             let sent_at = turn.start();
             let results = self.client.submit_batch(&batch).await;
             self.record_latency(sent_at);
@@ -271,13 +272,13 @@ impl Caller {
 
     fn record_latency(&mut self, sent_at: Instant) {
         // On a schedule, a stall counts even if it outlasts the measurement.
-        if self.phase() == MEASURE || (self.phase() == STOP && self.schedule.is_some()) {
+        if self.phase() == PHASE_MEASURE || (self.phase() == PHASE_STOP && self.schedule.is_some()) {
             self.latencies.push(u32::try_from(sent_at.elapsed().as_micros()).unwrap_or(u32::MAX));
         }
     }
 
-    fn record_result(&mut self, creation: Creation, result: Result<Outcome, Error>) {
-        let is_measuring = self.phase() == MEASURE;
+    fn record_result(&mut self, creation: CreatedRecord, result: Result<Outcome, Error>) {
+        let is_measuring = self.phase() == PHASE_MEASURE;
         let counts = &mut self.counts;
         match result {
             Ok(Outcome::Done(success)) => {

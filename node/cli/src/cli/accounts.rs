@@ -158,7 +158,7 @@ async fn sum(target: &AccountsArgs, output: Output) -> Result<Exit, CliError> {
     let v1::AccountTotals { count, available, reserved, held, credited, debited, .. } = &read.value;
     let total = fen(available)? + fen(reserved)? + fen(held)?;
     if output == Output::Json {
-        let mut sums = json::with_defaults(&read.value);
+        let mut sums = json::to_json_with_defaults(&read.value);
         sums["total"] = json!(yuan::text(total));
         sums["index"] = json!(read.index.to_string());
         show::line(sums);

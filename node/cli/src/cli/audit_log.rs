@@ -26,7 +26,7 @@ pub fn run(args: &AuditLogArgs) -> Result<Exit, CliError> {
     let (lines, broken) = audit_log::read(data_dir).map_err(from_fault)?;
     lines.iter().for_each(show::line);
     if let Some(place) = broken {
-        return Err(differs(tr!("the audit log was changed before or at {place}", place)));
+        return Err(mismatch_error(tr!("the audit log was changed before or at {place}", place)));
     }
 
     let stored = audit_log::end_files(data_dir).map_err(from_fault)?;
@@ -37,7 +37,7 @@ pub fn run(args: &AuditLogArgs) -> Result<Exit, CliError> {
         let message = tr!("the audit log has no signed end, so it may have been written anew or cut off");
         // Older versions did not sign their logs.
         if keys.is_some() || lines.iter().any(|line| audit_log::mentions_signature(line)) {
-            return Err(differs(message));
+            return Err(mismatch_error(message));
         }
         show::warning(message);
     }
@@ -49,10 +49,10 @@ pub fn run(args: &AuditLogArgs) -> Result<Exit, CliError> {
 fn verify_signed_end(data_dir: &Path, path: &Path, published: Option<&[WitnessKey]>) -> Result<(), CliError> {
     let file = path.display();
     let end = SignedEnd::parse(&read(path)?);
-    let end = end.ok_or_else(|| differs(tr!("{file} is not the signed end of an audit log", file)))?;
+    let end = end.ok_or_else(|| mismatch_error(tr!("{file} is not the signed end of an audit log", file)))?;
     let SignedEnd { node, day, line, .. } = &end;
     if !end.is_in(data_dir).map_err(from_fault)? {
-        return Err(differs(tr!(
+        return Err(mismatch_error(tr!(
             "the audit log was written anew or cut off: it lacks line {line} of {day}, which {file} has signed",
             line,
             day,
@@ -62,14 +62,14 @@ fn verify_signed_end(data_dir: &Path, path: &Path, published: Option<&[WitnessKe
 
     let keys = match published {
         Some(keys) => keys.to_vec(),
-        None => Vec::from_iter(end.key_in(data_dir).map_err(from_fault)?),
+        None => Vec::from_iter(end.read_public_key(data_dir).map_err(from_fault)?),
     };
     if keys.is_empty() {
         let message = tr!("the signature in {file} cannot be checked, because the folder has no key", file);
         return Err(CliError::new(Exit::Differs, message).next("--witnesses FILE"));
     }
     if !end.is_signed_by(&keys) {
-        return Err(differs(tr!("{file} is not signed with the key of node {node}", file, node)));
+        return Err(mismatch_error(tr!("{file} is not signed with the key of node {node}", file, node)));
     }
     eprintln!("{}", tr!("node {node} has signed the audit log up to line {line} of {day}", node, line, day));
     Ok(())
@@ -95,6 +95,6 @@ fn read(path: &Path) -> Result<String, CliError> {
     })
 }
 
-fn differs(message: String) -> CliError {
+fn mismatch_error(message: String) -> CliError {
     CliError::new(Exit::Differs, message).next(tr!("compare it with the node's log"))
 }

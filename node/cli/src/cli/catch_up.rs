@@ -11,15 +11,15 @@ use crate::show::{self, format_stamp};
 use client::trust::Purpose;
 use client::v1::{Checklist, ExportTable, ProgramReport, ReportExport, ReportRepeated, Restore};
 use client::{Client, NotDone, Outcome};
-use ledger::query::catch_up::BILLS;
+use ledger::query::catch_up::BILLS_PROGRAM_NAME;
 use load::Scope;
 use node::host::clock::time_of_day;
 use std::path::{Path, PathBuf};
 use tokio::process::Command;
 
-const BRIDGE_SETTINGS: &str = "/etc/gongji/bridge.toml";
+const BRIDGE_SETTINGS_PATH: &str = "/etc/gongji/bridge.toml";
 /// The most institutions that a line names.
-const MAX_NAMED: usize = 10;
+const MAX_LISTED_INSTITUTIONS: usize = 10;
 
 #[derive(Debug, clap::Args)]
 pub struct CatchUpArgs {
@@ -71,7 +71,7 @@ pub async fn run(args: CatchUpArgs) -> Result<Exit, CliError> {
     let is_book_next = checklist.has_bills && checklist.programs.iter().all(|program| program.has_repeated);
     let mut has_failed = false;
     if is_book_next && checklist.awaits_book {
-        has_failed = compare(&args, &client, &scope, &restore).await? == Some(false);
+        has_failed = compare_book(&args, &client, &scope, &restore).await? == Some(false);
         (_, checklist) = read(&client, province).await?;
     }
     if !print(&checklist, province, is_book_next, has_failed) {
@@ -125,8 +125,8 @@ async fn mark_step_done(
     let office = match checklist.programs.iter().find(|program| label(program, &scope.code) == name) {
         Some(program) if program.has_repeated => return Ok(()),
         Some(program) => Some((program.office.clone(), program.program.clone())),
-        None if name == BILLS && checklist.has_bills => return Ok(()),
-        None => (name == BILLS).then(|| (scope.code.clone(), BILLS.into())),
+        None if name == BILLS_PROGRAM_NAME && checklist.has_bills => return Ok(()),
+        None => (name == BILLS_PROGRAM_NAME).then(|| (scope.code.clone(), BILLS_PROGRAM_NAME.into())),
     };
     let (code, program) = office.ok_or_else(|| {
         CliError::usage(tr!("--done takes bills, or a program on the checklist, and not {}", name))
@@ -138,7 +138,7 @@ async fn mark_step_done(
 
 /// Compares the book, and tells the ledger. Returns whether it agrees, or none if this machine has nothing to
 /// compare with.
-async fn compare(
+async fn compare_book(
     args: &CatchUpArgs,
     client: &Client,
     scope: &Scope,
@@ -148,12 +148,12 @@ async fn compare(
         .map_err(|error| program::files::io_error("read", Path::new("gongji"), &error))?;
     let Some((book, as_of)) = args.book.as_ref().zip(args.as_of) else {
         let settings =
-            args.bridge.as_deref().or(Some(Path::new(BRIDGE_SETTINGS)).filter(|usual| usual.exists()));
+            args.bridge.as_deref().or(Some(Path::new(BRIDGE_SETTINGS_PATH)).filter(|usual| usual.exists()));
         let Some(settings) = settings else { return Ok(None) };
         // The bridge reports the result to the ledger itself.
         let beside = Some(own.with_file_name("gongji-bridge")).filter(|program| program.exists());
         let mut bridge = Command::new(beside.unwrap_or_else(|| "gongji-bridge".into()));
-        return succeeds(bridge.arg("compare").arg("--config").arg(settings)).await.map(Some);
+        return run_child_command(bridge.arg("compare").arg("--config").arg(settings)).await.map(Some);
     };
     if as_of < restore.resumed_index {
         return Err(CliError::new(Exit::Differs, tr!("the export of the book is from before the restore"))
@@ -163,14 +163,14 @@ async fn compare(
     command.args(["accounts", "compare", "--province", &scope.code, "--as-of", &as_of.to_string()]);
     command.arg("--theirs").arg(book).args(["--addr", &args.nodes.addresses.join(",")]);
     command.args(args.nodes.certs.iter().flat_map(|certs| ["--certs".as_ref(), certs.as_os_str()]));
-    let agrees = succeeds(&mut command).await?;
+    let agrees = run_child_command(&mut command).await?;
     let written_at = Some(time_of_day().into());
     let report = ReportExport { written_at, digest: None, table: ExportTable::Book.into(), failed: !agrees };
     ensure_done(client.call(report).send().await?).map(|()| Some(agrees))
 }
 
 /// Runs a command, whose output the user sees.
-async fn succeeds(command: &mut Command) -> Result<bool, CliError> {
+async fn run_child_command(command: &mut Command) -> Result<bool, CliError> {
     let status =
         command.args(["--lang", if program::i18n::is_chinese() { "zh" } else { "en" }]).status().await;
     let program = Path::new(command.as_std().get_program());
@@ -197,14 +197,14 @@ fn print(checklist: &Checklist, province: &str, is_book_next: bool, has_failed: 
         steps.push((label(program, province), (!program.has_repeated).then_some(duty)));
     }
     let mut late = checklist.late_institutions.clone();
-    if late.len() > MAX_NAMED {
-        late.splice(MAX_NAMED.., ["…".to_owned()]);
+    if late.len() > MAX_LISTED_INSTITUTIONS {
+        late.splice(MAX_LISTED_INSTITUTIONS.., ["…".to_owned()]);
     }
     let bills = tr!(
         "the platform's team: it sends its bills again, and reports that. Behind a gateway, these hospitals: their sums (3201) of the lost days must agree: {}",
         late.join(", ")
     );
-    steps.push((BILLS.into(), (!checklist.has_bills).then_some(bills)));
+    steps.push((BILLS_PROGRAM_NAME.into(), (!checklist.has_bills).then_some(bills)));
     let book = if !is_book_next {
         tr!("the other steps, after which it is compared")
     } else if has_failed {

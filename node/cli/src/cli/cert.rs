@@ -110,7 +110,7 @@ pub fn run(command: CertCommand) -> Result<Exit, CliError> {
             show::line(path.display());
             show::line(tr!("fingerprint: {}", issue::fingerprint(&key)));
             for name in &names {
-                explain(name);
+                print_rights(name);
             }
             show::next_step(tr!(
                 "compare the fingerprint with the one that the sender tells you, then send the file back"
@@ -150,7 +150,7 @@ fn open_authority(folder: &Path) -> Result<Authority, CliError> {
 }
 
 /// Prints the rights of a name, and the names with fewer rights. Uses stderr, because scripts parse stdout.
-fn explain(name: &Name) {
+fn print_rights(name: &Name) {
     eprintln!("{name}: {}", rights_of(name));
     let narrower = match name {
         Name::National => "staff/national/PERSON auditor".to_owned(),

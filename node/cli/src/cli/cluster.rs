@@ -266,7 +266,7 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
         operator.demote(lost).await?;
     }
     if is_member {
-        operator.transfer_eligibility(lost, new).await?;
+        operator.transfer_voter_eligibility(lost, new).await?;
     }
     // The leader accepts an already removed id, but refuses a mistyped one.
     operator.remove(lost).await?;

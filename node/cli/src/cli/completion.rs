@@ -16,7 +16,7 @@ pub fn completion(shell: Shell, mut program: Command) -> Result<Exit> {
 }
 
 /// Writes a manual page for each command.
-pub fn man(folder: &Path, program: Command) -> Result<Exit, CliError> {
+pub fn write_man_pages(folder: &Path, program: Command) -> Result<Exit, CliError> {
     clap_mangen::generate_to(program, folder).map_err(|error| {
         CliError::new(Exit::InputOutput, tr!("cannot write to {}", folder.display())).because(error)
     })?;

@@ -2,7 +2,7 @@
 
 use super::start;
 use crate::cli_error::{CliError, Exit};
-use crate::config::{Config, Origins, render};
+use crate::config::{Config, OriginDisplay, render};
 use anyhow::Result;
 use std::path::PathBuf;
 
@@ -36,7 +36,7 @@ pub fn run(command: ConfigCommand) -> Result<Exit> {
             println!("ok");
         }
         ConfigCommand::Show { origin, start } => {
-            let origins = if origin { Origins::Shown } else { Origins::Hidden };
+            let origins = if origin { OriginDisplay::Shown } else { OriginDisplay::Hidden };
             print!("{}", render(&start.gather()?, origins));
         }
     }

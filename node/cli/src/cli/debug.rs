@@ -84,7 +84,8 @@ impl Bundle {
                 let members = status.nodes.iter().filter_map(|node| node.member.as_ref());
                 addresses
                     .extend(members.map(|member| member.api_address.clone()).filter(|at| !at.is_empty()));
-                self.texts.insert("status.json".into(), format!("{:#}\n", json::with_defaults(&status)));
+                self.texts
+                    .insert("status.json".into(), format!("{:#}\n", json::to_json_with_defaults(&status)));
             }
             Err(error) => self.missing.push(error),
         }
@@ -130,7 +131,7 @@ async fn collect_from_node(first: &Connection, address: &str) -> Result<NodeText
         connect_to_node(&first.with_same_scheme(address), first.keyring.as_ref(), &Purpose::Operate).await?;
     let own = node.cluster().status(v1::StatusRequest { local: true, ..Default::default() }).await;
     let own = own.map_err(node.call_error("status"))?.into_inner();
-    let mut texts = vec![("status.json", format!("{:#}\n", json::with_defaults(&own)))];
+    let mut texts = vec![("status.json", format!("{:#}\n", json::to_json_with_defaults(&own)))];
     match node.cluster().diagnose(v1::DiagnoseRequest {}).await.map(tonic::Response::into_inner) {
         Ok(v1::DiagnoseResponse { metrics, settings, log }) => {
             texts.extend([("metrics.txt", metrics), ("settings.txt", settings), ("log.txt", log)]);

@@ -13,16 +13,16 @@ pub fn block_on<T, E>(command: impl Future<Output = Result<T, E>>) -> anyhow::Re
 where
     anyhow::Error: From<E>,
 {
-    with_threads(cores(), command)
+    block_on_with_threads(cores(), command)
 }
 
 /// Like `block_on`, with at most one thread per concurrent caller, since spare threads only cause useless
 /// wake-ups.
-pub fn block_on_callers<T>(
+pub fn block_on_for_callers<T>(
     callers: usize,
     command: impl Future<Output = anyhow::Result<T>>,
 ) -> anyhow::Result<T> {
-    with_threads::<T, anyhow::Error>(cores().min(callers), command)
+    block_on_with_threads::<T, anyhow::Error>(cores().min(callers), command)
 }
 
 /// Runs a node on a new runtime.
@@ -30,14 +30,17 @@ pub fn block_on_node<T, E>(node: impl Future<Output = Result<T, E>>) -> anyhow::
 where
     anyhow::Error: From<E>,
 {
-    with_threads(cores().max(MIN_NODE_THREADS), node)
+    block_on_with_threads(cores().max(MIN_NODE_THREADS), node)
 }
 
 fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-fn with_threads<T, E>(threads: usize, command: impl Future<Output = Result<T, E>>) -> anyhow::Result<T>
+fn block_on_with_threads<T, E>(
+    threads: usize,
+    command: impl Future<Output = Result<T, E>>,
+) -> anyhow::Result<T>
 where
     anyhow::Error: From<E>,
 {

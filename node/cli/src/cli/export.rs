@@ -112,7 +112,7 @@ async fn export(args: ExportArgs) -> Result<Exit, CliError> {
     let bar = show::progress_bar("{wide_bar} {percent}%  {msg}  {eta}");
     bar.set_length(plan.until + 1 - plan.from);
     let copied = tokio::select! {
-        copied = copy(&mut watch, &plan, args.by, &mut export, &bar) => copied,
+        copied = write_journal_entries(&mut watch, &plan, args.by, &mut export, &bar) => copied,
         () = interrupted() => Err(ExportError::Interrupted(CliError::new(Exit::Interrupted, tr!("the export was interrupted")))),
     };
     bar.finish_and_clear();
@@ -281,7 +281,7 @@ enum ExportError {
     Interrupted(CliError),
 }
 
-async fn copy(
+async fn write_journal_entries(
     watch: &mut Watch,
     plan: &ExportRange,
     by: Selection,

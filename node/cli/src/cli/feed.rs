@@ -128,7 +128,7 @@ async fn source(node: &Connection, nodes: &Nodes, format: RowFormat) -> Result<F
 fn format_events(events: &[v1::FeedEvent], format: RowFormat) -> String {
     match format {
         RowFormat::Json => {
-            events.iter().map(|event| format!("{}\n", json::without_defaults(event))).collect()
+            events.iter().map(|event| format!("{}\n", json::to_json_without_defaults(event))).collect()
         }
         RowFormat::Csv => csv_text(|csv| events.iter().try_for_each(|event| write_rows(csv, event))),
     }
@@ -149,7 +149,7 @@ fn write_rows(csv: &mut PlainCsvWriter<Vec<u8>>, event: &v1::FeedEvent) -> io::R
     let caller = Caller::from_proto(event.caller.clone()).as_ref().map(format_caller).unwrap_or_default();
 
     // In JSON, an event is an object whose only key is its name.
-    let object = event.event.as_ref().map(json::without_defaults).unwrap_or_default();
+    let object = event.event.as_ref().map(json::to_json_without_defaults).unwrap_or_default();
     let (name, details) = match object.as_object().and_then(|object| object.iter().next()) {
         Some((name, details)) => (name.as_str(), details.to_string()),
         None => ("", String::new()),

@@ -16,7 +16,7 @@ pub fn parse<C: Parser>() -> C {
 }
 
 /// The commands by who uses them: a heading, and the names of its commands.
-fn groups() -> [(String, &'static str); 6] {
+fn command_groups() -> [(String, &'static str); 6] {
     [
         (tr!("To try it out:"), "demo bench"),
         (tr!("For hospitals, pharmacies and agencies:"), "send submit query reconcile"),
@@ -42,7 +42,7 @@ fn with_groups(program: Command) -> Command {
     let wrapping = Options::new(width).subsequent_indent(&indent);
 
     let mut template = String::from("{about-with-newline}\n{usage-heading} {usage}\n\n");
-    for (heading, names) in groups() {
+    for (heading, names) in command_groups() {
         template += &format!("{header}{heading}{header:#}\n");
         for name in names.split(' ') {
             let about = program.find_subcommand(name).and_then(Command::get_about);
@@ -122,7 +122,8 @@ mod tests {
         let program = crate::cli::command();
         let visible = program.get_subcommands().filter(|command| !command.is_hide_set());
         let mut commands: Vec<&str> = visible.map(Command::get_name).collect();
-        let mut grouped: Vec<&str> = groups().into_iter().flat_map(|(_, names)| names.split(' ')).collect();
+        let mut grouped: Vec<&str> =
+            command_groups().into_iter().flat_map(|(_, names)| names.split(' ')).collect();
         commands.sort_unstable();
         grouped.sort_unstable();
         assert_eq!(grouped, commands);

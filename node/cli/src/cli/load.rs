@@ -10,7 +10,7 @@ use super::interrupted;
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect};
 use crate::person_key::{self, InvalidNumberArgs, KeyArgs};
-use crate::progress::Terminal;
+use crate::progress::TerminalObserver;
 use crate::remote::scope::ScopeArgs;
 use crate::show::Output;
 use client::trust::Purpose;
@@ -149,7 +149,7 @@ pub struct LoadArgs {
 }
 
 /// A table that is ready to be loaded.
-struct Prepared {
+struct PreparedTable {
     table: Table,
     /// None if the table is only checked.
     agency: Option<Agency>,
@@ -159,15 +159,15 @@ struct Prepared {
 
 impl LoadArgs {
     /// Connects to the ledger, checks the whole table, and writes its ids.
-    async fn prepare<R: ReadRow>(&self, options: &Options) -> Result<Prepared, CliError> {
+    async fn prepare<R: ReadRow>(&self, options: &Options) -> Result<PreparedTable, CliError> {
         let key = self.key.read()?;
         let _lock = lock(&self.file)?;
         // A missing node is reported before the long work on the file.
         let agency = if self.check { None } else { Some(connect_agency(self, key.as_ref()).await?) };
 
-        let more_columns = options.ids_out.iter().map(|_| kinds::PERSON_NUMBER).collect();
+        let more_columns = options.ids_out.iter().map(|_| kinds::PERSON_NUMBER_COLUMN).collect();
         let reading = TableOptions { key, odd_numbers: self.odd_numbers.choice(), more_columns };
-        let table = Table::open(&self.file, R::KIND, reading, &Terminal)?;
+        let table = Table::open(&self.file, R::KIND, reading, &TerminalObserver)?;
         // Only a file of daily changes may be empty.
         if table.count() == 0 && !R::KIND.has_several_rows {
             return Err(table.read_error(tr!("it has the headings, but no row below them")));
@@ -175,9 +175,9 @@ impl LoadArgs {
         table.check_control_totals(self.count, options.sum)?;
         table.check_not_truncated()?;
         if let Some(path) = &options.ids_out {
-            load::write_ids::<R>(&table, path, &Terminal)?;
+            load::write_ids::<R>(&table, path, &TerminalObserver)?;
         }
-        Ok(Prepared { table, agency, _lock })
+        Ok(PreparedTable { table, agency, _lock })
     }
 }
 
@@ -239,7 +239,7 @@ pub async fn run(command: LoadCommand) -> Result<Exit, CliError> {
 }
 
 async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, CliError> {
-    let Prepared { table, agency, _lock } = args.prepare::<R>(&options).await?;
+    let PreparedTable { table, agency, _lock } = args.prepare::<R>(&options).await?;
     let report = match agency {
         Some(agency) => {
             let options = LoadOptions {
@@ -248,9 +248,9 @@ async fn load<R: LoadRow>(args: &LoadArgs, options: Options) -> Result<Exit, Cli
                 allow_credited: options.allow_credited,
                 max_ended: options.max_ended,
             };
-            load::run::<R>(&table, agency, &options, &Terminal, interrupted()).await?
+            load::run::<R>(&table, agency, &options, &TerminalObserver, interrupted()).await?
         }
-        None => load::dry_run::<R>(&table, args.rejects.as_deref(), &Terminal)?,
+        None => load::dry_run::<R>(&table, args.rejects.as_deref(), &TerminalObserver)?,
     };
     Ok(report::show_load(args, &table, &report))
 }

@@ -226,9 +226,9 @@ pub fn run() -> anyhow::Result<Exit> {
         Command::Risks(args) => block_on(risks::run(args)),
         Command::Statistics(args) => block_on(statistics::run(args)),
         Command::Scheme(command) => scheme::run(command),
-        Command::Bench(args) => executor::block_on_callers(args.callers(), bench::run(args)),
+        Command::Bench(args) => executor::block_on_for_callers(args.callers(), bench::run(args)),
         Command::Completion { shell } => completion::completion(shell, Cli::command()),
-        Command::Man { folder } => Ok(completion::man(&folder, Cli::command())?),
+        Command::Man { folder } => Ok(completion::write_man_pages(&folder, Cli::command())?),
     }
 }
 

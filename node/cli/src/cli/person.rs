@@ -4,7 +4,7 @@
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect};
 use crate::person_key::{self, InvalidNumberArgs, read_key, read_new_key};
-use crate::progress::Terminal;
+use crate::progress::TerminalObserver;
 use crate::show;
 use anyhow::Result;
 use client::trust::Purpose;
@@ -109,25 +109,25 @@ async fn check_key_change(nodes: &Nodes, old: &PersonKey, new: &PersonKey) -> Re
     })
 }
 
-const INPUT: &str = "stdin";
+const STDIN_NAME: &str = "stdin";
 
 /// Reads identity numbers from stdin. They are not taken as arguments, which other users could see.
-fn read_list(
+fn read_identity_numbers(
     carried: &[String],
     odd: OddNumbers,
     visit: impl FnMut(Result<ListEntry, String>) -> Result<()>,
 ) -> Result<()> {
-    let input = Input::copy_of(io::stdin()).map_err(|cause| read_error(Path::new(INPUT), cause))?;
-    list::for_each(Path::new(INPUT), input, carried, odd, &Terminal, visit)
+    let input = Input::copy_of(io::stdin()).map_err(|cause| read_error(Path::new(STDIN_NAME), cause))?;
+    list::for_each(Path::new(STDIN_NAME), input, carried, odd, &TerminalObserver, visit)
 }
 
 /// Prints one line per input row. Lines match rows only by position, so the first invalid row ends the
 /// command.
 fn print_lines(odd: OddNumbers, format_line: impl Fn(&ListEntry) -> String) -> Result<()> {
     let mut out = BufWriter::new(io::stdout().lock());
-    read_list(&[], odd, |entry| {
+    read_identity_numbers(&[], odd, |entry| {
         let entry = entry.map_err(|cause| {
-            read_error(Path::new(INPUT), cause)
+            read_error(Path::new(STDIN_NAME), cause)
                 .next(tr!("write NUMBER or TYPE,NUMBER in each line, or a table with the column certno"))
         })?;
         Ok(writeln!(out, "{}", format_line(&entry))?)
@@ -143,7 +143,7 @@ fn print_table(odd: OddNumbers, headings: &[String], key: &PersonKey) -> Result<
     };
     write_row(headings, "person")?;
     let mut rejected = 0_u64;
-    read_list(headings, odd, |entry| {
+    read_identity_numbers(headings, odd, |entry| {
         match entry {
             Ok(ListEntry { document, carried }) => write_row(&carried, &key.id(&document).to_string())?,
             Err(cause) => {

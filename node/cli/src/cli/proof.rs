@@ -107,7 +107,7 @@ fn write_output(path: &Path, text: &str) -> Result<Exit, CliError> {
 
 /// The reason why a text is refused. An empty file gets its own message, as it suggests a failed download
 /// rather than tampering.
-fn cause(text: &str, error: impl ToString) -> String {
+fn refusal_cause(text: &str, error: impl ToString) -> String {
     if text.trim().is_empty() { tr!("it is empty") } else { error.to_string() }
 }
 
@@ -115,7 +115,7 @@ fn read_earlier_head(path: &Path) -> Result<TreeHead, CliError> {
     let text = read(path)?;
     let head = text.parse::<Continuation>().map_err(|error| {
         CliError::usage(tr!("{} is not a head", path.display()))
-            .because(cause(&text, error))
+            .because(refusal_cause(&text, error))
             .next("gongji head --out FILE")
     });
     Ok(head?.head().clone())
@@ -126,7 +126,7 @@ fn read_policy(path: &Path) -> Result<(String, WitnessPolicy), CliError> {
     let keys = read(path)?;
     let policy = keys.parse().map_err(|error| {
         let message = tr!("{} does not name the witnesses", path.display());
-        CliError::usage(message).because(cause(&keys, error)).next("gongji witnesses --out FILE")
+        CliError::usage(message).because(refusal_cause(&keys, error)).next("gongji witnesses --out FILE")
     })?;
     Ok((keys, policy))
 }
@@ -137,7 +137,7 @@ fn verify(path: &Path, since: Option<&Path>, witnesses: &Path) -> Result<Exit, C
     let since = since.map(read_earlier_head).transpose()?;
     let description = check_proof(&text, since.as_ref(), &witnesses).map_err(|refused| {
         let message = tr!("{} proves nothing", path.display());
-        CliError::new(Exit::Differs, message).because(cause(&text, explain(refused)))
+        CliError::new(Exit::Differs, message).because(refusal_cause(&text, explain(refused)))
     })?;
     show::line(description);
     Ok(Exit::Done)
@@ -194,7 +194,7 @@ fn signers(quorum: &Quorum) -> String {
 
 /// Describes a proved decision.
 pub fn describe_decision(proved: &Proved) -> String {
-    let decision = show::record(&json::without_defaults(&proved.decision));
+    let decision = show::record(&json::to_json_without_defaults(&proved.decision));
     let summary =
         tr!("proved: decided at {}, log index {}", format_stamp(Stamp(proved.time_ms)), proved.index);
     format!("{decision}\n{summary}\n{}", signers(&proved.quorum))

@@ -30,7 +30,7 @@ const PAGE_ROWS: u32 = 1_000;
 #[command(mut_subcommands(order_by_examples))]
 pub struct QueryArgs {
     #[command(subcommand)]
-    what: What,
+    what: QueryTarget,
     #[command(flatten)]
     nodes: Nodes,
     /// The consistency of the answer: linearizable, local, or at-least=INDEX (with the index of a result)
@@ -70,7 +70,7 @@ impl FromStr for ConsistencyArg {
 
 /// The records and lists that can be read.
 #[derive(Debug, clap::Subcommand)]
-enum What {
+enum QueryTarget {
     #[command(flatten)]
     Record(Record),
     /// A person's whole page: what would pay a bill, the relations, the payments with the reasons for cash,
@@ -352,17 +352,17 @@ impl QueryRunner {
         Ok(JsonCodec::of(A::NAME).write(answer.get_ref()))
     }
 
-    async fn ask(&mut self, what: What) -> Result<QueryResult, CliError> {
+    async fn ask(&mut self, what: QueryTarget) -> Result<QueryResult, CliError> {
         let consistency = self.consistency;
         Ok(match what {
-            What::Record(Record::Balances { person }) => self.balances(person).await?,
-            What::Record(wanted) => {
+            QueryTarget::Record(Record::Balances { person }) => self.balances(person).await?,
+            QueryTarget::Record(wanted) => {
                 let (response, name) = wanted.ask(self).await?;
                 record(response, name)
             }
-            What::Overview(args) => overview::ask(self, args).await?,
-            What::Relations { person, side } => overview::relations(self, &person, side).await?,
-            What::Decisions { name, serial, staff, refused, rows } => {
+            QueryTarget::Overview(args) => overview::ask(self, args).await?,
+            QueryTarget::Relations { person, side } => overview::relations(self, &person, side).await?,
+            QueryTarget::Decisions { name, serial, staff, refused, rows } => {
                 let request = v1::ListDecisionsRequest {
                     name: name.unwrap_or_default(),
                     serial: serial.unwrap_or_default(),
@@ -373,45 +373,47 @@ impl QueryRunner {
                 };
                 self.decisions(request, rows).await?
             }
-            What::Policy => self.policy().await?,
-            What::Restore { institution } => self.restore(institution.unwrap_or_default()).await?,
-            What::Tariff { area, premium, year } => self.tariff(area, premium, year).await?,
-            What::Receipt { request_id, caller } => self.result_of_request(request_id, caller).await?,
-            What::Payments { institution, reference } => self.payments(institution, reference).await?,
-            What::Bill { issuer, bill } => self.bill(issuer, &bill).await?,
-            What::Bills { person, side, amount } => {
+            QueryTarget::Policy => self.policy().await?,
+            QueryTarget::Restore { institution } => {
+                self.last_restore(institution.unwrap_or_default()).await?
+            }
+            QueryTarget::Tariff { area, premium, year } => self.tariff(area, premium, year).await?,
+            QueryTarget::Receipt { request_id, caller } => self.result_of_request(request_id, caller).await?,
+            QueryTarget::Payments { institution, reference } => self.payments(institution, reference).await?,
+            QueryTarget::Bill { issuer, bill } => self.bill(issuer, &bill).await?,
+            QueryTarget::Bills { person, side, amount } => {
                 let request = v1::ListBillsRequest {
                     person,
                     side: side.to_proto(),
                     amount: amount.unwrap_or_default(),
                     ..Default::default()
                 };
-                pages!(self.list_bills(request) -> "bills").with_table("bills", &BILL)
+                pages!(self.list_bills(request) -> "bills").with_table("bills", &BILL_COLUMNS)
             }
-            What::Institutions { province } => {
+            QueryTarget::Institutions { province } => {
                 let request = v1::ListInstitutionsRequest { province, ..Default::default() };
                 pages!(self.list_institutions(request) -> "institutions")
                     .with_table("institutions", &["institution", "kind", "area", "wallet_open", "successor"])
             }
-            What::Positions { month } => self.positions(month).await?,
-            What::History { person, side } => self.history(&person, side).await?,
-            What::Calendar { year } => {
+            QueryTarget::Positions { month } => self.positions(month).await?,
+            QueryTarget::History { person, side } => self.payment_history(&person, side).await?,
+            QueryTarget::Calendar { year } => {
                 let request = v1::GetCalendarRequest { year: year.into(), consistency };
                 record(ask!(self.get_calendar(request)), "calendar")
             }
-            What::Booking { area, reference } => {
+            QueryTarget::Booking { area, reference } => {
                 let request = v1::GetBookingRequest { area, reference, consistency };
                 record(ask!(self.get_booking(request)), "booking")
             }
-            What::Fund { province, month } => {
+            QueryTarget::Fund { province, month } => {
                 let request = v1::GetFundRequest { province, month: month.unwrap_or_default(), consistency };
                 record(ask!(self.get_fund(request)), "fund")
             }
-            What::Grants { person } => {
+            QueryTarget::Grants { person } => {
                 let request = v1::ListGrantsRequest { person, ..Default::default() };
-                pages!(self.list_grants(request) -> "grants").with_table("grants", &GRANT)
+                pages!(self.list_grants(request) -> "grants").with_table("grants", &GRANT_COLUMNS)
             }
-            What::Obligations { month, payer, payee, area } => {
+            QueryTarget::Obligations { month, payer, payee, area } => {
                 let request = v1::ListObligationsRequest {
                     month,
                     payer_province: payer.unwrap_or_default(),
@@ -420,9 +422,9 @@ impl QueryRunner {
                     ..Default::default()
                 };
                 let listing = pages!(self.list_obligations(request) -> "obligations");
-                listing.with_table("obligations", &OBLIGATION)
+                listing.with_table("obligations", &OBLIGATION_COLUMNS)
             }
-            What::Clearing { month, payer, payee, province, area } => {
+            QueryTarget::Clearing { month, payer, payee, province, area } => {
                 let request = v1::ListClearingRequest {
                     month,
                     payer_province: payer.unwrap_or_default(),
@@ -455,7 +457,7 @@ impl QueryRunner {
         Ok(QueryResult { response, text })
     }
 
-    async fn restore(&mut self, institution: String) -> Result<QueryResult, CliError> {
+    async fn last_restore(&mut self, institution: String) -> Result<QueryResult, CliError> {
         let request =
             v1::GetRestoreRequest { institution, consistency: self.consistency, ..Default::default() };
         let response = ask!(self.get_restore(request));
@@ -498,7 +500,7 @@ impl QueryRunner {
         let response = LedgerClient::new(self.node.channel.clone()).get_receipt(request).await;
         let response = self.read(response)?;
         if response["result"].is_null() {
-            let index = number(&response["header"], "index");
+            let index = u64_field(&response["header"], "index");
             let message = tr!("nothing is remembered under this request id at index {index}", index);
             let cause = tr!("it was not decided by then, it has expired, or it was from another caller");
             let next = tr!(
@@ -585,7 +587,7 @@ impl QueryRunner {
         Ok(QueryResult { response, text: format!("{table}\n{status}") })
     }
 
-    async fn history(&mut self, person: &str, side: RelationSide) -> Result<QueryResult, CliError> {
+    async fn payment_history(&mut self, person: &str, side: RelationSide) -> Result<QueryResult, CliError> {
         let request = v1::ListPaymentsRequest {
             person: person.to_owned(),
             side: side.to_proto(),
@@ -594,7 +596,7 @@ impl QueryRunner {
         let listing = pages!(self.list_payments(request) -> "payments");
         let text = match side {
             RelationSide::Donor => {
-                payments_table(&overview::parts_of(person, &listing.records), &overview::AID)
+                payments_table(&overview::parts_of(person, &listing.records), &overview::AID_COLUMNS)
             }
             RelationSide::Beneficiary => {
                 payments_table(&listing.records.iter().map(payment::row).collect::<Vec<_>>(), &PAYMENT)
@@ -604,10 +606,10 @@ impl QueryRunner {
     }
 }
 
-const BILL: [&str; 9] =
+const BILL_COLUMNS: [&str; 9] =
     ["payment", "at", "institution", "bill", "amount", "aid", "recovered", "debt", "state"];
-const GRANT: [&str; 6] = ["at", "relation", "beneficiary", "kinship", "amount", "state"];
-const OBLIGATION: [&str; 7] = ["month", "payer", "payee", "usage", "charged", "refunded", "owed"];
+const GRANT_COLUMNS: [&str; 6] = ["at", "relation", "beneficiary", "kinship", "amount", "state"];
+const OBLIGATION_COLUMNS: [&str; 7] = ["month", "payer", "payee", "usage", "charged", "refunded", "owed"];
 const PAYMENT: [&str; 10] =
     ["payment", "at", "beneficiary", "institution", "amount", "own", "aid", "cash", "refunded", "reference"];
 
@@ -651,15 +653,15 @@ fn record(response: Value, name: &str) -> QueryResult {
 
 /// The origin of an answer: `as of index 1311, from 32000001 江苏`.
 fn origin(header: &Value) -> String {
-    let age = match number(header, "age_ms") {
+    let age = match u64_field(header, "age_ms") {
         0 => String::new(),
         age => tr!(", {age} ms since it heard from the leader", age),
     };
-    show::origin(number(header, "index"), number(header, "node")) + &age
+    show::origin(u64_field(header, "index"), u64_field(header, "node")) + &age
 }
 
 /// A number of 64 bits, which JSON has as a string.
-fn number(header: &Value, field: &str) -> u64 {
+fn u64_field(header: &Value, field: &str) -> u64 {
     header[field].as_str().and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 

@@ -10,7 +10,7 @@ use crate::cli_error::{CliError, Exit};
 use crate::connect::{Connection, Nodes, connect};
 use crate::show::{self, Output};
 use client::trust::Purpose;
-use compare::{Comparison, ComparisonResult, DayRow, Parts, RowTotals, TheirRows};
+use compare::{Comparison, ComparisonResult, Parts, RowIdentity, RowTotals, TheirRows};
 use ledger::{Institution, Month};
 use node::wire::format_month;
 use proto::v1;
@@ -24,7 +24,7 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 /// The step name used in error messages.
-const STEP: &str = "reconcile";
+const STEP_NAME: &str = "reconcile";
 
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = COLUMNS_HELP)]
@@ -163,9 +163,9 @@ impl Reconciliation {
         request: v1::ReconcileRequest,
         comparison: &mut Option<Comparison>,
     ) -> Result<(), CliError> {
-        let call_error = node.call_error(STEP);
+        let call_error = node.call_error(STEP_NAME);
         let day = request.day.clone();
-        let mut client = node.bulk_queries();
+        let mut client = node.bulk_query_client();
         let mut stream = client.reconcile(request).await.map_err(&call_error)?.into_inner();
         while let Some(page) = stream.message().await.map_err(&call_error)? {
             self.header = page.header.unwrap_or_default();
@@ -231,7 +231,7 @@ async fn compare_row(
 ) -> Result<(), CliError> {
     let parts = parts_of(node, &row)?;
     let is_premium = row.institution.is_empty();
-    let mut row = DayRow {
+    let mut row = RowIdentity {
         id: row.position,
         payment: row.payment,
         institution: Institution::new(&row.institution).filter(|_| is_of_area),
@@ -245,7 +245,7 @@ async fn compare_row(
     // payment.
     if row.is_refund && !is_premium && comparison.find(&row, parts).is_none() {
         let request = v1::GetPaymentRequest { payment: row.payment.clone(), ..Default::default() };
-        let response = client.get_payment(request).await.map_err(node.call_error(STEP))?;
+        let response = client.get_payment(request).await.map_err(node.call_error(STEP_NAME))?;
         let cancellations = response.into_inner().payment.unwrap_or_default().cancellations;
         row.cancellations = cancellations.into_iter().map(|cancellation| cancellation.number).collect();
     }

@@ -7,7 +7,10 @@ use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect};
 use crate::person_key::read_key;
 use crate::show::{self, Output};
-use checks::{check_age, check_flags, check_key, check_surviving_bills, never_restored, reported_too_early};
+use checks::{
+    check_export_time, check_key, check_surviving_bills, check_validity_flags, never_restored,
+    reported_too_early,
+};
 use client::trust::Purpose;
 use client::{KeyStatus, Reason};
 use file::TillFile;
@@ -65,7 +68,7 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
     let mut was_withdrawn = false;
     for (institution, exported_at) in institutions.iter().filter(|_| restore.is_some()) {
         let Some(restore) = client.restore_for(institution).await?.value else { continue };
-        check_age(&restore, *exported_at)?;
+        check_export_time(&restore, *exported_at)?;
         was_withdrawn |= restore.withdrawn_at.is_some();
         if restore.awaits_file {
             awaited.insert(institution.as_str(), restore.lost_bills);
@@ -75,7 +78,7 @@ pub async fn run(args: ReenterArgs) -> Result<Exit, CliError> {
         if restore.is_none() {
             return Err(never_restored());
         }
-        check_flags(&awaited, &rows)?;
+        check_validity_flags(&awaited, &rows)?;
         let comparison = reenter(&client, rows.clone(), args.lost_after, true).await.map_err(explain)?;
         check_surviving_bills(&comparison, args.no_family_aid)?;
         if has_reported && comparison.differences.iter().any(|bill| bill.is_unguarded && bill.doubt.is_none())
@@ -127,7 +130,7 @@ fn explain(interruption: Interruption) -> CliError {
 }
 
 /// A doubt's machine-readable name, and its explanation for people.
-fn describe(doubt: Doubt) -> (&'static str, String) {
+fn describe_doubt(doubt: Doubt) -> (&'static str, String) {
     match doubt {
         Doubt::RowsDiffer => (
             "rows_differ",
@@ -198,7 +201,7 @@ fn print_json(report: &Report) {
         json!({
             "institution": institution, "setl_id": setl_id, "till": till, "ledger": ledger,
             "reason": reason.map(|reason| reason.as_str_name()), "refunded": is_refunded,
-            "doubt": doubt.map(|doubt| describe(doubt).0), "paid_as": paid_as, "hold": hold,
+            "doubt": doubt.map(|doubt| describe_doubt(doubt).0), "paid_as": paid_as, "hold": hold,
         })
     };
     let differences: Vec<_> = report.differences.iter().map(row).collect();
@@ -210,7 +213,7 @@ fn required_action(difference: &Difference, is_dry_run: bool) -> String {
     let &Difference { till, ledger, reason, is_refunded, doubt, .. } = difference;
     let amount = yuan::text(i128::from(till - ledger).abs());
     if let Some(doubt) = doubt {
-        tr!("nothing is entered: {}", describe(doubt).1)
+        tr!("nothing is entered: {}", describe_doubt(doubt).1)
     } else if is_dry_run && till == ledger {
         tr!("it is cancelled, and a run without --dry-run would enter both its rows")
     } else if is_dry_run {

@@ -9,7 +9,7 @@ use crate::show;
 use client::trust::Purpose;
 use futures::future::join_all;
 use node::offline::backup::Restore;
-use node::offline::rejoin::{FormerDirectory, create_member};
+use node::offline::rejoin::{FormerDirectory, create_member_dir};
 use node::raft::Member;
 use rustix::fs::Mode;
 use std::path::{Path, PathBuf};
@@ -67,7 +67,7 @@ pub async fn run(args: RejoinArgs) -> Result<Exit, CliError> {
     }
     let cluster = node::wire::cluster_from_proto("cluster", &info.cluster);
     let cluster = cluster.map_err(|_| founder.invalid_response("cluster"))?;
-    create_member(path, node, cluster, aside.as_deref()).map_err(from_fault)?;
+    create_member_dir(path, node, cluster, aside.as_deref()).map_err(from_fault)?;
 
     show::line(tr!("node {node} now belongs to cluster {cluster}", node, info.cluster));
     if let Some(aside) = aside {

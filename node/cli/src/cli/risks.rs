@@ -9,7 +9,7 @@ use client::trust::Purpose;
 use comfy_table::Cell;
 use ledger::Month;
 use spreadsheet::yuan;
-use statement::rankings::{Ranking, Rankings, read_aid};
+use statement::rankings::{RankingKind, Rankings, read_aid};
 
 #[derive(Debug, clap::Args)]
 pub struct RisksArgs {
@@ -76,23 +76,25 @@ pub async fn run(args: RisksArgs) -> Result<Exit, CliError> {
     Ok(Exit::Done)
 }
 
-fn title(ranking: Ranking) -> String {
+fn title(ranking: RankingKind) -> String {
     match ranking {
-        Ranking::Growth => tr!("growing institutions"),
-        Ranking::Institution => tr!("institutions"),
-        Ranking::Beneficiary => tr!("patients"),
-        Ranking::Donor => tr!("paying donors"),
-        Ranking::Clerk => tr!("clerks"),
-        Ranking::Deceased => tr!("bills after a death"),
+        RankingKind::Growth => tr!("growing institutions"),
+        RankingKind::Institution => tr!("institutions"),
+        RankingKind::Beneficiary => tr!("patients"),
+        RankingKind::Donor => tr!("paying donors"),
+        RankingKind::Clerk => tr!("clerks"),
+        RankingKind::Deceased => tr!("bills after a death"),
     }
 }
 
 async fn list_case(client: &Client, args: &RisksArgs, name: &str) -> Result<Exit, CliError> {
     let mut is_found = false;
     let print = |part: &proto::v1::AidPart, _| {
-        if Ranking::ALL.iter().any(|ranking| ranking.row_of(part) == Some(name)) {
+        if RankingKind::ALL.iter().any(|ranking| ranking.row_of(part) == Some(name)) {
             is_found = true;
-            args.output.print(part, || show::line(show::record(&crate::json::without_defaults(part)) + "\n"));
+            args.output.print(part, || {
+                show::line(show::record(&crate::json::to_json_without_defaults(part)) + "\n")
+            });
         }
     };
     read_aid(client, args.month, print).await?;

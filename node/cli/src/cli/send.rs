@@ -22,7 +22,7 @@ use client::trust::Purpose;
 use client::{Caller, Error, Keyring, Outcome, Prepared, RequestId, v1};
 use flags::Call;
 use node::wire::transaction_types;
-use program::i18n::relayed::FIELD;
+use program::i18n::relayed::FIELD_ERROR_TEXTS;
 use serde_json::Value;
 use std::time::Duration;
 use v1::Reason;
@@ -59,7 +59,7 @@ Each run is a new transaction. If its outcome is unknown, the command prints the
 Amounts are in yuan: 20 means 20.00. `gongji send TYPE --help` lists the fields of a transaction type.";
 
 fn request_id(text: &str) -> Result<RequestId, String> {
-    text.parse().map_err(|_| FIELD.translate("is not a UUIDv7"))
+    text.parse().map_err(|_| FIELD_ERROR_TEXTS.translate("is not a UUIDv7"))
 }
 
 /// Runs the command.
@@ -68,7 +68,7 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
     let request_id = args.request_id.unwrap_or_else(RequestId::fresh);
     let named = Caller::from_proto(args.caller.clone());
     let mut call = args.call.clone();
-    let now = resolve_now(&mut call, &args.nodes).await?;
+    let now = resolve_now_fields(&mut call, &args.nodes).await?;
     let roles = Roles::of(keyring.as_ref());
     let request = Request::new(call, request_id, named, &roles)?;
     // An earlier attempt may have succeeded even if this one fails, and a new request id would apply it
@@ -84,7 +84,7 @@ pub async fn run(args: SendArgs) -> Result<Exit, CliError> {
     let client = args.nodes.client()?.within(args.deadline).acting_as(request.caller.clone());
     let whole = replacement::complete(&client, request.call).await.map_err(not_sent)?;
     let request = Request::new(whole, request_id, Some(request.caller), &roles)?;
-    let retry_line = request.retry_line(&args, keyring.as_ref());
+    let retry_line = request.retry_command(&args, keyring.as_ref());
     let prepared = Prepared::new(&request.transaction)?;
     let mut exit_if_unknown = Exit::Unknown;
     let result = if args.forecast {
@@ -153,7 +153,7 @@ fn is_original_missing(event: &proto::v1::Event) -> bool {
 }
 
 /// Replaces each field value "now" with the cluster's time.
-async fn resolve_now(call: &mut Call, nodes: &Nodes) -> Result<Option<EffectiveTime>, CliError> {
+async fn resolve_now_fields(call: &mut Call, nodes: &Nodes) -> Result<Option<EffectiveTime>, CliError> {
     let fields = call.fields_set_to_now();
     if fields.is_empty() {
         return Ok(None);
@@ -197,7 +197,7 @@ impl Request {
     }
 
     /// The command that sends the same bytes to the same ledger again, from any shell.
-    fn retry_line(&self, args: &SendArgs, keyring: Option<&Keyring>) -> String {
+    fn retry_command(&self, args: &SendArgs, keyring: Option<&Keyring>) -> String {
         let mut words = vec![super::program_name(), "send".to_owned()];
         words.extend(self.call.to_arguments());
         words.extend(["--caller".to_owned(), caller::format(&self.caller)]);

@@ -6,7 +6,7 @@ use super::cluster;
 use super::executor::block_on_node;
 use crate::cli_error::{CliError, Exit, from_fault};
 use crate::config::keys::{KEYS, Key};
-use crate::config::{Config, Misspelling, Origins, misspelt_variables, render};
+use crate::config::{Config, Misspelling, OriginDisplay, misspelt_variables, render};
 use crate::connect::certificates_error;
 use crate::log_filter;
 use crate::show;
@@ -16,7 +16,7 @@ use client::Keyring;
 use node::console::ConsoleSettings;
 use node::health::start_progress::StartProgress;
 use node::host::clock::Clock;
-use node::offline::data_dir::Expected;
+use node::offline::data_dir::ExpectedDirState;
 use node::raft::Member;
 use node::{Node, Settings};
 use program::i18n::chinese;
@@ -39,7 +39,7 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 /// The interval for reporting startup progress to systemd.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// Each progress report extends systemd's start timeout by this much.
-const START_EXTENSION: Duration = Duration::from_secs(600);
+const START_TIMEOUT_EXTENSION: Duration = Duration::from_secs(600);
 /// The interval at which the file of `--clock-ahead` is read.
 const CLOCK_OFFSET_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The bit of SIGHUP in the kernel's masks of signals.
@@ -145,9 +145,9 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     let config = args.gather()?;
 
     let expected = match (args.copied, args.new) {
-        (true, _) => Expected::Copied,
-        (false, true) => Expected::New,
-        (false, false) => Expected::Existing,
+        (true, _) => ExpectedDirState::Copied,
+        (false, true) => ExpectedDirState::New,
+        (false, false) => ExpectedDirState::Existing,
     };
     let moved = args.moved.into_iter().map(|member| {
         let peer = member.peer_address;
@@ -161,7 +161,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     let settings = Settings { expected, moved: moved.collect(), keyring, console, ..settings };
 
     log::init(log_filter::parse(config.text("log.level"))?, config.log_format());
-    node::health::process::record_settings(render(&config, Origins::Shown));
+    node::health::process::record_settings(render(&config, OriginDisplay::Shown));
     let version = env!("CARGO_PKG_VERSION");
     let rule_level = ledger::level::LATEST;
     tracing::info!(%version, commit = %settings.commit, rule_level, node = settings.node, "gongji starts");
@@ -170,7 +170,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
 
 /// Shortens an interval by up to a quarter, differently for each node, so that nodes do not write at the same
 /// time.
-fn staggered(interval: u64, node: u64) -> u64 {
+fn staggered_interval(interval: u64, node: u64) -> u64 {
     // Fibonacci hashing spreads neighbouring ids.
     let phase = node.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 56;
     interval - interval / 1_024 * phase
@@ -191,7 +191,7 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
         raft: node::raft::consensus::RaftSettings {
             heartbeat: config.duration("raft.heartbeat"),
             election: config.election(),
-            snapshot_entries: staggered(config.count("raft.snapshot_entries"), node),
+            snapshot_entries: staggered_interval(config.count("raft.snapshot_entries"), node),
             keep_entries: config.count("raft.keep_entries"),
         },
         log: node::raft::log::LogSettings {
@@ -201,7 +201,7 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
         state: node::state::StateSettings {
             store_cache_bytes: config.size("state.store_cache"),
             memory_bytes: config.optional_size("state.memory").map(saturating_usize),
-            checkpoint_transactions: staggered(config.count("state.checkpoint_transactions"), node),
+            checkpoint_transactions: staggered_interval(config.count("state.checkpoint_transactions"), node),
             journal_keep_bytes: config.optional_size("state.journal_keep"),
             snapshots_kept: saturating_usize(config.count("state.snapshots_kept")),
             scrub_interval: config.duration("state.scrub"),
@@ -209,7 +209,7 @@ pub fn settings(config: &Config) -> Result<Settings, CliError> {
         },
         clock: Clock::default(),
         tick_interval: node::server::TICK_INTERVAL,
-        expected: Expected::Existing,
+        expected: ExpectedDirState::Existing,
         moved: Vec::new(),
         keyring: None,
         commit: crate::version::COMMIT,
@@ -317,9 +317,13 @@ async fn report_progress(progress: &StartProgress) -> std::convert::Infallible {
     let mut reported_at = Instant::now();
     loop {
         let status = progress.describe();
-        if status != reported || reported_at.elapsed() > START_EXTENSION / 10 {
+        if status != reported || reported_at.elapsed() > START_TIMEOUT_EXTENSION / 10 {
             // Keep starting even if systemd cannot be notified.
-            sd_notify::notify(&[Status(&status), ExtendTimeoutUsec(START_EXTENSION.as_micros() as u32)]).ok();
+            sd_notify::notify(&[
+                Status(&status),
+                ExtendTimeoutUsec(START_TIMEOUT_EXTENSION.as_micros() as u32),
+            ])
+            .ok();
             reported = status;
             reported_at = Instant::now();
         }
@@ -375,13 +379,16 @@ mod tests {
         let settings = settings(&config).expect("good settings");
         assert_eq!((settings.node, settings.listen_api.as_str()), (32_000_001, "0.0.0.0:7701"));
         let mut usual = node::state::StateSettings::default();
-        usual.checkpoint_transactions = staggered(usual.checkpoint_transactions, settings.node);
+        usual.checkpoint_transactions = staggered_interval(usual.checkpoint_transactions, settings.node);
         let machine = std::fs::read_to_string("/proc/meminfo").expect("Linux");
         let kib = machine.split_whitespace().nth(1).and_then(|total| total.parse::<usize>().ok());
         let limit = settings.state.memory_bytes.expect("the memory has a limit");
         assert!((1..=kib.expect("MemTotal") * 1024 / 2).contains(&limit), "{limit}");
         usual.memory_bytes = Some(limit);
         assert_eq!(format!("{:?}", settings.state), format!("{usual:?}"));
-        assert!(staggered(1_000_000, 32_000_001).abs_diff(staggered(1_000_000, 32_000_002)) > 10_000);
+        assert!(
+            staggered_interval(1_000_000, 32_000_001).abs_diff(staggered_interval(1_000_000, 32_000_002))
+                > 10_000
+        );
     }
 }

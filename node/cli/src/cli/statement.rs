@@ -52,7 +52,7 @@ pub enum StatementCommand {
         output: Output,
     },
     /// Confirms, disputes and pays the lines that were marked in a statement
-    Submit(submit::SubmitMarks),
+    Submit(submit::SubmitMarksArgs),
 }
 
 /// Reads a month such as `2026-10` or `2026年10月`.
@@ -222,7 +222,7 @@ fn describe_diff(diff: &Diff) -> String {
         lines.push(tr!("and {unlisted} more: --most {all} lists all", unlisted, all));
     }
     let sum = |side: &diff::ComparedPage| tr!("{} rows, {} 元", side.rows, yuan::format_grouped(side.fen));
-    let count = |count: &diff::RowCount| format!("{} ({} 元)", count.rows, yuan::format_grouped(count.fen));
+    let count = |count: &diff::RowSum| format!("{} ({} 元)", count.rows, yuan::format_grouped(count.fen));
     lines.push(tr!(
         "ours {}; theirs {}; difference {} 元",
         sum(&diff.ours),
@@ -294,7 +294,7 @@ fn diff_json(diff: &Diff) -> Value {
         })
     };
     let count =
-        |count: &diff::RowCount| json!({ "rows": count.rows.to_string(), "amount": yuan::text(count.fen) });
+        |count: &diff::RowSum| json!({ "rows": count.rows.to_string(), "amount": yuan::text(count.fen) });
     let line = |line: &Difference| {
         json!({
             "row": line.row,
@@ -334,7 +334,7 @@ mod tests {
     use crate::golden::assert_golden;
     use ledger::state::Use;
     use ledger::{Area, Province};
-    use statement::diff::{ComparedPage, RowCount, StatementId};
+    use statement::diff::{ComparedPage, RowSum, StatementId};
 
     fn side(province: u8, rows: u64, fen: i128) -> ComparedPage {
         let identity = StatementId {
@@ -368,9 +368,9 @@ mod tests {
                 ours: Owner::from_code("44").expect("a province"),
                 theirs: Owner::from_code("51").expect("a province"),
             }),
-            only_ours: RowCount { rows: 1, fen: 1_200 },
-            only_theirs: RowCount { rows: 2, fen: -40 },
-            different: RowCount { rows: 2, fen: 1_001 },
+            only_ours: RowSum { rows: 1, fen: 1_200 },
+            only_theirs: RowSum { rows: 2, fen: -40 },
+            different: RowSum { rows: 2, fen: 1_001 },
             differences: vec![
                 line("9-0-0", Some(1_200), None),
                 line("10-0-0", Some(1_234_501), Some(1_233_500)),
@@ -386,9 +386,9 @@ mod tests {
         assert!(json["theirs"]["preliminary"] == true && json["equal"] == false, "{json}");
         diff.differences = Vec::new();
         diff.between = None;
-        diff.only_ours = RowCount::default();
-        diff.only_theirs = RowCount::default();
-        diff.different = RowCount::default();
+        diff.only_ours = RowSum::default();
+        diff.only_theirs = RowSum::default();
+        diff.different = RowSum::default();
         assert!(describe_diff(&diff).ends_with("difference 12.00 元\nequal"));
     }
 }

@@ -18,10 +18,10 @@ use spreadsheet::yuan;
 use statement::words;
 
 /// One 亿. Numbers of at least this size are written in that unit.
-const YI: i128 = 100_000_000;
+const HUNDRED_MILLION: i128 = 100_000_000;
 /// One 万. Numbers of at least this size are written in that unit.
-const WAN: i128 = 10_000;
-const YUAN: i128 = 100;
+const TEN_THOUSAND: i128 = 10_000;
+const FEN_PER_YUAN: i128 = 100;
 
 #[derive(Debug, clap::Args)]
 pub struct StatisticsArgs {
@@ -48,9 +48,9 @@ pub async fn run(args: StatisticsArgs) -> Result<Exit, CliError> {
     let report = report.ok_or_else(|| node.invalid_response(""))?.scaled(args.scale);
     show::line(match args.output {
         Output::Json => json!({
-            "header": json::with_defaults(&header),
+            "header": json::to_json_with_defaults(&header),
             "scale": args.scale,
-            "statistics": json::with_defaults(&wire::statistics_to_proto(&report)),
+            "statistics": json::to_json_with_defaults(&wire::statistics_to_proto(&report)),
         })
         .to_string(),
         Output::Table => {
@@ -104,17 +104,17 @@ fn render(report: &Report, scale: u32) -> String {
     let ReportLine { sum, growth } = report.total;
     // The published report has the total and its growth in 亿.
     let persons = |figure: Figure| {
-        if is_chinese() && sum.count.abs() >= YI {
+        if is_chinese() && sum.count.abs() >= HUNDRED_MILLION {
             format!("{} 亿", figure.count_in_yi())
         } else {
             count(figure)
         }
     };
     let yuan = |figure: Figure| {
-        if is_chinese() && sum.fen.abs() >= YI * YUAN {
+        if is_chinese() && sum.fen.abs() >= HUNDRED_MILLION * FEN_PER_YUAN {
             format!("{} 亿", figure.amount_in_yi())
         } else {
-            amount(figure)
+            format_amount(figure)
         }
     };
     let mut total = show::bare_table();
@@ -129,8 +129,8 @@ fn render(report: &Report, scale: u32) -> String {
             2 => tr!("growth over January"),
             _ => tr!("growth over January to {}", month_name(month - 1)),
         }),
-        show::number(tr!("{} person-times", signed(growth.count, persons(growth)))),
-        show::number(tr!("{} yuan", signed(growth.fen, yuan(growth)))),
+        show::number(tr!("{} person-times", format_signed(growth.count, persons(growth)))),
+        show::number(tr!("{} yuan", format_signed(growth.fen, yuan(growth)))),
     ]);
     lines.extend([String::new(), show::render(&total)]);
     let scopes = [
@@ -146,22 +146,22 @@ fn render(report: &Report, scale: u32) -> String {
         (tr!("unclassified (total - uses)"), report.residual),
     ];
     for (heading, rows) in [(tr!("by scope"), &scopes[..]), (tr!("by use"), &uses[..])] {
-        lines.extend([String::new(), show::render(&parts(heading, rows))]);
+        lines.extend([String::new(), show::render(&breakdown_table(heading, rows))]);
     }
     let mut top = show::bare_table();
     top.add_row([Cell::new(tr!("top five provinces"))]);
-    top.add_row([Cell::new(tr!("by person-times")), Cell::new(names(&report.top_by_count))]);
-    top.add_row([Cell::new(tr!("by amount")), Cell::new(names(&report.top_by_amount))]);
+    top.add_row([Cell::new(tr!("by person-times")), Cell::new(province_names(&report.top_by_count))]);
+    top.add_row([Cell::new(tr!("by amount")), Cell::new(province_names(&report.top_by_amount))]);
     lines.extend([String::new(), show::render(&top)]);
     if !report.lacks_direct_aid_of.is_empty() {
         let heading = program::i18n::chinese("lacks_direct_aid_of").unwrap_or("without the direct aid of");
-        let provinces = format!("{heading}  {}", names(&report.lacks_direct_aid_of));
+        let provinces = format!("{heading}  {}", province_names(&report.lacks_direct_aid_of));
         lines.extend([String::new(), provinces, tr!("These provinces pay direct aid from their own books.")]);
     }
     lines.join("\n")
 }
 
-fn parts(heading: String, rows: &[(String, ReportLine)]) -> comfy_table::Table {
+fn breakdown_table(heading: String, rows: &[(String, ReportLine)]) -> comfy_table::Table {
     let mut table = show::bare_table();
     let headings = [tr!("person-times"), tr!("yuan"), tr!("growth"), tr!("growth, yuan")];
     table.add_row(std::iter::once(Cell::new(heading)).chain(headings.map(show::number)));
@@ -169,9 +169,9 @@ fn parts(heading: String, rows: &[(String, ReportLine)]) -> comfy_table::Table {
         table.add_row([
             Cell::new(name),
             show::number(count(*sum)),
-            show::number(amount(*sum)),
-            show::number(signed(growth.count, count(*growth))),
-            show::number(signed(growth.fen, amount(*growth))),
+            show::number(format_amount(*sum)),
+            show::number(format_signed(growth.count, count(*growth))),
+            show::number(format_signed(growth.fen, format_amount(*growth))),
         ]);
     }
     table
@@ -180,26 +180,26 @@ fn parts(heading: String, rows: &[(String, ReportLine)]) -> comfy_table::Table {
 /// Formats a count. In Chinese, large ones are in 亿 or 万, as in the published report.
 fn count(figure: Figure) -> String {
     match figure.count.abs() {
-        YI.. if is_chinese() => format!("{} 亿", figure.count_in_yi()),
-        WAN.. if is_chinese() => format!("{} 万", figure.count_in_wan()),
-        _ => yuan::format_grouped(figure.count * YUAN).trim_end_matches(".00").to_owned(),
+        HUNDRED_MILLION.. if is_chinese() => format!("{} 亿", figure.count_in_yi()),
+        TEN_THOUSAND.. if is_chinese() => format!("{} 万", figure.count_in_wan()),
+        _ => yuan::format_grouped(figure.count * FEN_PER_YUAN).trim_end_matches(".00").to_owned(),
     }
 }
 
-fn amount(figure: Figure) -> String {
-    match figure.fen.abs() / YUAN {
-        YI.. if is_chinese() => format!("{} 亿", figure.amount_in_yi()),
-        WAN.. if is_chinese() => format!("{} 万", figure.amount_in_wan()),
+fn format_amount(figure: Figure) -> String {
+    match figure.fen.abs() / FEN_PER_YUAN {
+        HUNDRED_MILLION.. if is_chinese() => format!("{} 亿", figure.amount_in_yi()),
+        TEN_THOUSAND.. if is_chinese() => format!("{} 万", figure.amount_in_wan()),
         _ => yuan::format_grouped(figure.fen),
     }
 }
 
 /// Formats a number, with a plus sign if it is positive.
-fn signed(value: i128, written: impl std::fmt::Display) -> String {
+fn format_signed(value: i128, written: impl std::fmt::Display) -> String {
     if value > 0 { format!("+{written}") } else { written.to_string() }
 }
 
-fn names(provinces: &[Province]) -> String {
+fn province_names(provinces: &[Province]) -> String {
     match provinces {
         [] => "–".to_owned(),
         _ => provinces.iter().copied().map(words::province).collect::<Vec<_>>().join(&tr!(", ")),
@@ -222,7 +222,7 @@ mod tests {
     use program::i18n::in_chinese;
 
     fn line(count: i128, yuan: i128, count_grown: i128, yuan_grown: i128) -> ReportLine {
-        let figure = |count, yuan| Figure { count, fen: yuan * YUAN };
+        let figure = |count, yuan| Figure { count, fen: yuan * FEN_PER_YUAN };
         ReportLine { sum: figure(count, yuan), growth: figure(count_grown, yuan_grown) }
     }
 

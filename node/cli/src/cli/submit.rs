@@ -20,7 +20,7 @@ use client::trust::Purpose;
 use client::{BATCH_MAX, Client, Error, Outcome, Prepared, RequestId, v1};
 use ids::{LineState, RequestIds};
 use keys::LineKeys;
-use lines::{InputLine, LineRequest, MissingIds};
+use lines::{InputLine, LineRequest, MissingIdPolicy};
 use prost::Message;
 use results::OutcomeCounts;
 use serde_json::{Map, Value};
@@ -71,7 +71,8 @@ pub async fn run(args: SubmitArgs) -> Result<Exit, CliError> {
     let input = Input::open(&args.file)?;
     let node = connect(&args.nodes, Purpose::Read).await?;
     let client = args.nodes.client()?.within(args.deadline);
-    let missing_ids = if input.is_file && !args.forecast { MissingIds::Derive } else { MissingIds::Fresh };
+    let missing_ids =
+        if input.is_file && !args.forecast { MissingIdPolicy::Derive } else { MissingIdPolicy::Fresh };
 
     let (sender, mut lines) = mpsc::channel(2 * BATCH_MAX);
     // Reading stdin blocks, so it has a thread of its own. The thread ends with the input or with
@@ -166,7 +167,7 @@ pub async fn send(
     let mut lines = Vec::new();
     for (number, (transaction, discriminator)) in (1..).zip(transactions) {
         let bytes = transaction.encoded_len();
-        let key = Some(keys.next_for(&transaction, &discriminator));
+        let key = Some(keys.next_with_discriminator(&transaction, &discriminator));
         lines.push(InputLine { number, bytes, request: Ok(LineRequest { transaction, key }) });
     }
     let mut results = Vec::new();
@@ -223,7 +224,7 @@ impl FileSubmission<'_> {
                 print(&mut out, line.number, output)?;
             }
             // The output is flushed, because another program may wait for each result.
-            out.flush().map_err(|error| print_error(lines[0].number, &error))?;
+            out.flush().map_err(|error| print_failure_error(lines[0].number, &error))?;
             lines = later_lines;
         }
         Ok(())
@@ -239,7 +240,7 @@ impl FileSubmission<'_> {
             }
         }
         while !pending.is_empty() {
-            pending = self.attempt(&pending, &mut outcomes).await?;
+            pending = self.submit_pending_lines(&pending, &mut outcomes).await?;
         }
 
         if let Some(ids) = &mut self.ids {
@@ -255,7 +256,7 @@ impl FileSubmission<'_> {
 
     /// Sends the lines whose outcomes are not known from an earlier run, and fills in `outcomes`. Returns the
     /// lines that must be sent again with new request ids.
-    async fn attempt<'a>(
+    async fn submit_pending_lines<'a>(
         &mut self,
         pending: &[PendingLine<'a>],
         outcomes: &mut [Option<LineOutcome>],
@@ -347,10 +348,10 @@ impl FileSubmission<'_> {
 }
 
 fn print(out: &mut impl Write, number: usize, output: Map<String, Value>) -> Result<(), CliError> {
-    writeln!(out, "{}", Value::Object(output)).map_err(|error| print_error(number, &error))
+    writeln!(out, "{}", Value::Object(output)).map_err(|error| print_failure_error(number, &error))
 }
 
-fn print_error(number: usize, error: &io::Error) -> CliError {
+fn print_failure_error(number: usize, error: &io::Error) -> CliError {
     CliError::new(Exit::Unknown, tr!("cannot print the results of line {number} and those below it", number))
         .because(error)
         .because(tr!("some of these lines may have been done"))

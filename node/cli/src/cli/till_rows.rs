@@ -3,7 +3,7 @@
 use spreadsheet::{TableReader, yuan};
 
 /// The part of `acct_mulaid_pay` that the platform has paid by itself, as its own family aid (家庭共济).
-pub const FAMILY_AID: &str = "family_aid_pay";
+pub const FAMILY_AID_COLUMN: &str = "family_aid_pay";
 
 /// An amount in fen. It is below zero in most refunds.
 pub fn fen(row: &TableReader, name: &str) -> Result<i128, String> {
@@ -11,16 +11,18 @@ pub fn fen(row: &TableReader, name: &str) -> Result<i128, String> {
     fen.ok_or_else(|| row.invalid_cell_error(name, &tr!("an amount in yuan, such as 1234.50")))
 }
 
-/// The ledger's share of `acct_mulaid_pay`, in signed fen. Without [`FAMILY_AID`], the whole amount.
+/// The ledger's share of `acct_mulaid_pay`, in signed fen. Without [`FAMILY_AID_COLUMN`], the whole amount.
 pub fn ledger_aid_fen(row: &TableReader) -> Result<i128, String> {
     let aid = fen(row, "acct_mulaid_pay")?;
-    if !row.has(FAMILY_AID) || aid == 0 {
+    if !row.has(FAMILY_AID_COLUMN) || aid == 0 {
         return Ok(aid);
     }
     // An empty cell is an error, not zero: the export's SQL join may have missed the platform's row.
-    let rest = aid.abs() - fen(row, FAMILY_AID)?.abs();
-    if rest < 0 || row.text(FAMILY_AID).is_empty() {
-        return Err(row.invalid_cell_error(FAMILY_AID, &tr!("an amount from 0.00 up to acct_mulaid_pay")));
+    let rest = aid.abs() - fen(row, FAMILY_AID_COLUMN)?.abs();
+    if rest < 0 || row.text(FAMILY_AID_COLUMN).is_empty() {
+        return Err(
+            row.invalid_cell_error(FAMILY_AID_COLUMN, &tr!("an amount from 0.00 up to acct_mulaid_pay"))
+        );
     }
     Ok(aid.signum() * rest)
 }

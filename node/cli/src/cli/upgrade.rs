@@ -63,7 +63,7 @@ async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<
     let newest = common_rule_level(&status, without)?;
     let is_newer = newest > status.rule_level;
     if !is_newer && key.is_none() && !status.scheme_not_started {
-        show::line(tr!("nothing to do: {}", in_force(&status)));
+        show::line(tr!("nothing to do: {}", describe_rule_level(&status)));
         return Ok(());
     }
     let newest = u16::try_from(newest).map_err(|error| CliError::new(Exit::Bug, error.to_string()))?;
@@ -91,7 +91,7 @@ async fn finalize(nodes: &Nodes, without: &[u64], key: Option<&Path>) -> Result<
             list_missing_tariffs(&nation).await?;
         }
     } else if key.is_none() {
-        show::line(tr!("nothing to do: {}", in_force(&status)));
+        show::line(tr!("nothing to do: {}", describe_rule_level(&status)));
     }
     if let Some(key) = key {
         key::record(&nation, &[key]).await?;
@@ -170,10 +170,10 @@ fn render(status: &v1::StatusResponse) -> String {
         let nodes: Vec<String> = nodes.into_iter().map(node_label).collect();
         table.add_row(known.into_iter().chain([nodes.join(", ")]));
     }
-    format!("{}\n{}", in_force(status), show::render(&table))
+    format!("{}\n{}", describe_rule_level(status), show::render(&table))
 }
 
-fn in_force(status: &v1::StatusResponse) -> String {
+fn describe_rule_level(status: &v1::StatusResponse) -> String {
     tr!("rules of level {} are in force", status.rule_level)
 }
 

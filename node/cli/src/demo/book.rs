@@ -19,7 +19,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 /// The first balance of every account, in fen.
-pub const OPENING_BALANCE: i64 = 5_000 * 100;
+pub const OPENING_BALANCE_FEN: i64 = 5_000 * 100;
 const KEPT_ENTRIES: usize = 6;
 
 /// The body of a call.
@@ -44,7 +44,7 @@ pub struct Entry {
 }
 
 #[derive(Default)]
-struct Tables {
+struct BookState {
     accounts: HashMap<String, Figures>,
     /// The references of the calls that were done.
     references: HashSet<String>,
@@ -54,10 +54,10 @@ struct Tables {
 
 /// The book. Its clones share the accounts.
 #[derive(Clone, Default)]
-pub struct Book(Arc<Mutex<Tables>>);
+pub struct Book(Arc<Mutex<BookState>>);
 
 fn new_account() -> Figures {
-    Figures { balance: OPENING_BALANCE, ..Figures::default() }
+    Figures { balance: OPENING_BALANCE_FEN, ..Figures::default() }
 }
 
 impl Book {
@@ -85,7 +85,7 @@ impl Book {
         if call.person == UNKNOWN_PERSON {
             return json!({"result": "ACCOUNT_UNKNOWN"});
         }
-        let Tables { accounts, references, entries } = &mut *self.0.lock();
+        let BookState { accounts, references, entries } = &mut *self.0.lock();
         let account = accounts.entry(call.person.clone()).or_insert_with(new_account);
         let amount = call.amount.cast_signed();
         let after = account.after(action, amount, &call.version);

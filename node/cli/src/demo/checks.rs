@@ -41,10 +41,10 @@ pub async fn verify(
         "each of the {acknowledged} acknowledged requests stands in the ledger exactly once, where its answer said",
         acknowledged
     );
-    let mut violations = checker::stream_in_order("the killed node", &entries);
-    violations.extend(checker::acknowledged_once(&ops, &entries));
+    let mut violations = checker::check_stream_in_order("the killed node", &entries);
+    violations.extend(checker::check_acknowledged_once(&ops, &entries));
     narrator.check(&what, violations.is_empty(), first_violation(&violations));
-    let violations = checker::real_time(&ops, &[]);
+    let violations = checker::check_real_time_order(&ops, &[]);
     let what = tr!("each answered request comes before all that were sent after its answer");
     narrator.check(&what, violations.is_empty(), first_violation(&violations));
 

@@ -1,8 +1,8 @@
 //! The hospital in Zhengzhou. Its program speaks the national interface with Henan's gateway, which stands in
 //! front of the platform.
 
-use super::local::{self, HttpClient, quoted, text};
-use super::platform::{self, CANCEL, REVERSE, SETTLE, time_in_china};
+use super::local::{self, HttpClient, quote_path_for_toml, text};
+use super::platform::{self, INFNO_CANCEL, INFNO_REVERSE, SETTLE, time_in_china};
 use super::roles::{GATEWAY, ZHENGZHOU};
 use crate::cli_error::{CliError, Exit};
 use axum::http::{Request, StatusCode};
@@ -19,7 +19,7 @@ use testbed::cluster::{CONVERGE_TIMEOUT, Cluster};
 /// The pseudonymisation key. The gateway's sandbox uses the same one.
 pub const PERSON_KEY: &str = "sandbox";
 /// The last part of a message's id has four digits.
-const MESSAGE_NUMBERS: u32 = 10_000;
+const MESSAGE_NUMBER_MODULUS: u32 = 10_000;
 
 /// The program at the hospital's counter.
 pub struct Hospital {
@@ -49,9 +49,9 @@ impl Hospital {
             "listen = '{address}'\nupstream = '{}'\nperson_key_file = {}\n\n\
              [institution.{}]\nsignature = 'x-ca'\nsecret_file = {}\n",
             local::serve(platform::routes()).await?,
-            quoted(&local::write(&folder, "person.key", PERSON_KEY)?),
+            quote_path_for_toml(&local::write(&folder, "person.key", PERSON_KEY)?),
             key.id,
-            quoted(&local::write(&folder, "hospital.key", &key.secret)?),
+            quote_path_for_toml(&local::write(&folder, "hospital.key", &key.secret)?),
         );
         let settings = Settings::read(&local::write(&folder, "gateway.toml", &settings)?)?;
         let gateway = Gateway::new(GATEWAY.client(cluster)?, &settings)?;
@@ -67,23 +67,29 @@ impl Hospital {
     /// The id for a new message: the hospital's code, the time, and a number.
     pub fn new_msgid(&self) -> String {
         let time = time_in_china(time_of_day()).replace(['-', ' ', ':'], "");
-        let number = self.sent.fetch_add(1, Ordering::Relaxed) % MESSAGE_NUMBERS;
+        let number = self.sent.fetch_add(1, Ordering::Relaxed) % MESSAGE_NUMBER_MODULUS;
         format!("{}{time}{number:04}", self.key.id)
     }
 
     /// Settles the fee of the patient with this card. None if refused or reversed.
     pub async fn settle(&self, msgid: &str, card: &str, fee: Yuan) -> Result<Option<TillAnswer>, CliError> {
         let data = json!({"psn_no": card, "medfee_sumamt": fee.to_string()});
-        self.transact(SETTLE, msgid, data).await
+        self.send_or_reverse(SETTLE, msgid, data).await
     }
 
     /// Cancels a settlement. None if refused or reversed.
     pub async fn cancel(&self, card: &str, setl_id: &str) -> Result<Option<TillAnswer>, CliError> {
-        self.transact(CANCEL, &self.new_msgid(), json!({"psn_no": card, "setl_id": setl_id})).await
+        self.send_or_reverse(INFNO_CANCEL, &self.new_msgid(), json!({"psn_no": card, "setl_id": setl_id}))
+            .await
     }
 
     /// Sends a message. If its outcome is unknown, it is reversed, as `docs/gateway-sandbox.md` demands.
-    async fn transact(&self, infno: &str, msgid: &str, data: Value) -> Result<Option<TillAnswer>, CliError> {
+    async fn send_or_reverse(
+        &self,
+        infno: &str,
+        msgid: &str,
+        data: Value,
+    ) -> Result<Option<TillAnswer>, CliError> {
         if let Some(answer) = self.send(infno, msgid, &data).await {
             let info = &answer["output"]["setlinfo"];
             let bill = TillAnswer {
@@ -94,7 +100,7 @@ impl Hospital {
             return Ok((answer["infcode"] == 0).then_some(bill));
         }
         let original = json!({"psn_no": data["psn_no"], "omsgid": msgid, "oinfno": infno});
-        let reverse = async || self.send(REVERSE, &self.new_msgid(), &original).await;
+        let reverse = async || self.send(INFNO_REVERSE, &self.new_msgid(), &original).await;
         match testbed::poll(CONVERGE_TIMEOUT, reverse).await {
             Some(answer) if answer["infcode"] == 0 => Ok(None),
             _ => Err(CliError::new(Exit::Unknown, tr!("how request {request} ended is unknown", msgid))),

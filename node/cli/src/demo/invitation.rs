@@ -35,7 +35,7 @@ pub fn print(cluster: &Cluster, family: &Family, page: &str, links: &[String], n
         shell_word(&HOSPITAL.certs(cluster)),
         family.father
     ));
-    narrator.boxed(&tr!("Open {page}/ in a browser", page));
+    narrator.print_boxed(&tr!("Open {page}/ in a browser", page));
 }
 
 /// Starts a sandbox gateway for hospital software, and prints a sample payment command.

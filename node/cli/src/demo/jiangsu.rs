@@ -1,7 +1,7 @@
 //! Jiangsu, whose accounts are externally held: its book, and the bridge in front of it.
 
 use super::book::Book;
-use super::local::{self, quoted};
+use super::local::{self, quote_path_for_toml};
 use super::roles::{self, BRIDGE, JIANGSU};
 use crate::cli_error::CliError;
 use bridge::error::{BridgeError, Exit};
@@ -31,13 +31,13 @@ impl Jiangsu {
             "province = {JIANGSU}\n\n[ledger]\nnodes = {:?}\ncerts = {}\n\n\
              [book]\nurl = '{url}'\nplain = true\nstore = 'store'\nconnections = 32\n",
             roles::addresses(cluster),
-            quoted(&BRIDGE.certs(cluster)),
+            quote_path_for_toml(&BRIDGE.certs(cluster)),
         );
         let file = local::write(&cluster.settings.folder.join("bridge"), "bridge.toml", &text)?;
         let settings = Settings::read(&file)?;
         // Last month's donors have balances in the ledger that the book does not have yet.
         let take_over = async || changeover::take_over(&connect(&settings)?, Balances::Adjust).await;
-        repeat(take_over).await.map_err(|error| error.for_user())?;
+        retry_until_caught_up(take_over).await.map_err(|error| error.for_user())?;
 
         // The bridge waits for the disk, so it has a thread of its own.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
@@ -54,12 +54,14 @@ impl Jiangsu {
     /// Repeats `gongji-bridge compare` until the bridge has caught up. Returns the summary once the book and
     /// the ledger agree.
     pub async fn compare(&self) -> Result<String, BridgeError> {
-        repeat(async || compare(&connect(&self.settings)?, drop).await).await
+        retry_until_caught_up(async || compare(&connect(&self.settings)?, drop).await).await
     }
 }
 
 /// Runs a command again while the ledger is slow to answer, or the book is behind.
-async fn repeat(command: impl AsyncFn() -> Result<String, BridgeError>) -> Result<String, BridgeError> {
+async fn retry_until_caught_up(
+    command: impl AsyncFn() -> Result<String, BridgeError>,
+) -> Result<String, BridgeError> {
     let may_pass = |error: &BridgeError| error.exit == Exit::Differs || error.is_transient();
     let deadline = Instant::now() + CONVERGE_TIMEOUT;
     loop {

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use testbed::cluster::{CONVERGE_TIMEOUT, Cluster};
-use testbed::history::{Expect, History};
+use testbed::history::{ExpectedAnswer, History};
 use tokio::task::JoinSet;
 use workload::{Family, Traffic, TrafficProfile, credit, set_quota};
 
@@ -22,11 +22,11 @@ const CALLERS: u64 = 128;
 /// leader causes some unknown outcomes.
 const CALL_TIMEOUT: Duration = Duration::from_millis(800);
 /// The three phases of the load: before the leader is killed, while it is down, and after its restart.
-const BEFORE_KILL: Duration = Duration::from_millis(2_000);
-const WHILE_DOWN: Duration = Duration::from_millis(1_500);
-const AFTER_RESTART: Duration = Duration::from_millis(1_500);
+const TIME_BEFORE_KILL: Duration = Duration::from_millis(2_000);
+const TIME_WHILE_DOWN: Duration = Duration::from_millis(1_500);
+const TIME_AFTER_RESTART: Duration = Duration::from_millis(1_500);
 /// The usual time of an election, for the length of the progress bar.
-const TYPICAL_ELECTION: Duration = Duration::from_millis(1_500);
+const TYPICAL_ELECTION_TIME: Duration = Duration::from_millis(1_500);
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 const PAYMENT_INTERVAL: Duration = Duration::from_millis(30);
 /// The payments per top-up of a donor's account and quota.
@@ -52,9 +52,10 @@ pub async fn run(
         let traffic = Traffic::new(families.clone(), profile.clone(), seed + number);
         callers.spawn(run_caller(submitter.clone(), traffic, history.clone(), stop.clone()));
     }
-    let progress = progress_bar(BEFORE_KILL + TYPICAL_ELECTION + WHILE_DOWN + AFTER_RESTART);
+    let progress =
+        progress_bar(TIME_BEFORE_KILL + TYPICAL_ELECTION_TIME + TIME_WHILE_DOWN + TIME_AFTER_RESTART);
     let load_started = Instant::now();
-    run_for(&progress, load_started, BEFORE_KILL, history).await;
+    run_for(&progress, load_started, TIME_BEFORE_KILL, history).await;
 
     let killed = leader(cluster).await.map_err(from_testbed)?;
     let label = |cluster: &Cluster, node_index: usize| node_label(cluster.nodes[node_index].id);
@@ -68,7 +69,7 @@ pub async fn run(
         died.elapsed().as_millis()
     );
     progress.suspend(|| println!("  {election}"));
-    run_for(&progress, load_started, WHILE_DOWN, history).await;
+    run_for(&progress, load_started, TIME_WHILE_DOWN, history).await;
 
     let node = cluster.nodes[killed].id;
     cluster
@@ -76,7 +77,7 @@ pub async fn run(
         .await
         .map_err(|exit| testbed::Error::NotStarted { node, exit })
         .map_err(from_testbed)?;
-    run_for(&progress, load_started, AFTER_RESTART, history).await;
+    run_for(&progress, load_started, TIME_AFTER_RESTART, history).await;
     stop.store(true, Ordering::Relaxed);
     while let Some(result) = callers.join_next().await {
         result.map_err(|error| CliError::new(Exit::Bug, tr!("a caller ended early: {error}", error)))?;
@@ -125,7 +126,7 @@ async fn leader(cluster: &Cluster) -> Result<usize, testbed::Error> {
 async fn run_caller(submitter: Submitter, mut traffic: Traffic, history: History, stop: Arc<AtomicBool>) {
     while !stop.load(Ordering::Relaxed) {
         let transaction = workload::transaction(traffic.next_request(time_of_day()));
-        let op = history.begin(transaction.clone(), Expect::Either(ALLOWED_REFUSALS));
+        let op = history.begin(transaction.clone(), ExpectedAnswer::Either(ALLOWED_REFUSALS));
         if let Ok(Outcome::Done(success)) = history.attempt(op, |prepared| submitter.submit(prepared)).await {
             traffic.record_done(&transaction, success.index, success.place);
         }

@@ -24,7 +24,7 @@ pub fn write(folder: &Path, name: &str, text: &str) -> Result<PathBuf, CliError>
 }
 
 /// Quotes a path for a TOML file. It uses a JSON string, because TOML has the same escapes.
-pub fn quoted(path: &Path) -> Value {
+pub fn quote_path_for_toml(path: &Path) -> Value {
     path.to_string_lossy().into()
 }
 

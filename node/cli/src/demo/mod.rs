@@ -133,7 +133,7 @@ async fn run_demo(args: DemoArgs) -> Result<Exit> {
     let mut cluster = roles::create_cluster(settings)?;
     cluster.start_all().await.map_err(from_testbed)?;
     cluster.form().await.map_err(from_testbed)?;
-    let families = last_month.pass(&mut cluster, &provinces, seed).await?;
+    let families = last_month.simulate(&mut cluster, &provinces, seed).await?;
     let parties = Parties::start(&cluster).await?;
 
     narrator.heading(&tr!("A daughter in Jiangsu helps her father in Henan"));

@@ -53,7 +53,7 @@ impl LastMonth {
     }
 
     /// Lets families join and pay a bill each. Then it brings the cluster to today, and returns the families.
-    pub async fn pass(
+    pub async fn simulate(
         &self,
         cluster: &mut Cluster,
         provinces: &[Province],
@@ -98,13 +98,19 @@ impl LastMonth {
         let pay = |family: &Family| {
             settle(&family.beneficiary, &hospital(family.area), rng.random_range(1..=MAX_BILL_FEN))
         };
-        submit(&client, history, families.iter().map(pay).chain(self.announcements()).collect(), &[]).await?;
+        submit(
+            &client,
+            history,
+            families.iter().map(pay).chain(self.scheduled_setting_requests()).collect(),
+            &[],
+        )
+        .await?;
         Ok(families)
     }
 
     /// The requests that, one day later (still before today), put the rules of October 2026 in force and make
     /// Jiangsu's accounts externally held.
-    fn announcements(&self) -> [Request; 2] {
+    fn scheduled_setting_requests(&self) -> [Request; 2] {
         let effective = Some((self.history.now() + DAY).into());
         let policy = Some(node::wire::policy_to_proto(&Policy::OCTOBER_2026));
         let keeping = SetAccountKeeping {

@@ -14,7 +14,7 @@ pub struct Narrator {
 
 impl Narrator {
     /// Prints a line in a box.
-    pub fn boxed(&self, line: &str) {
+    pub fn print_boxed(&self, line: &str) {
         let edge = "─".repeat(display_width(line) + 4);
         println!("\n┌{edge}┐\n│  {line}  │\n└{edge}┘");
     }

@@ -2,7 +2,7 @@
 
 use super::authority::LocalAuthority;
 use super::hospital::PERSON_KEY;
-use super::local::{self, HttpClient, quoted, text};
+use super::local::{self, HttpClient, quote_path_for_toml, text};
 use super::roles::{HENAN_DESK, JIANGSU_DESK, NATIONAL_DESK, Role};
 use crate::cli_error::{CliError, Exit};
 use axum::Router;
@@ -85,7 +85,7 @@ impl Office {
         };
         issue("desk", staff.desk.name)?;
 
-        let path = |name: &str| quoted(&folder.join(name));
+        let path = |name: &str| quote_path_for_toml(&folder.join(name));
         let mut settings = format!(
             "listen = '{address}'\noffice = '{office}'\ndata_dir = {}\ntls_cert_file = {}\ntls_key_file = {}\n\
              certificates.ca_file = {}\n",

@@ -55,7 +55,7 @@ pub struct StoryPage {
     kill_requests: mpsc::Sender<KillRequest>,
 }
 
-type Page = State<Arc<StoryPage>>;
+type PageState = State<Arc<StoryPage>>;
 /// An answer in JSON.
 type Reply = Result<String, Failure>;
 
@@ -113,7 +113,7 @@ impl StoryPage {
                 .route(path, get(async || ([("content-type", *kind), ("cache-control", "no-cache")], *text)))
         });
         let routes = files
-            .route("/site", get(async |State(page): Page| page.site.to_string()))
+            .route("/site", get(async |State(page): PageState| page.site.to_string()))
             .route("/family", post(family))
             .route("/send", post(send))
             .route("/settle", post(settle))
@@ -151,13 +151,13 @@ fn malformed() -> Reply {
 }
 
 /// Enrols a new daughter and her father.
-async fn family(State(page): Page) -> Reply {
+async fn family(State(page): PageState) -> Reply {
     let Family { daughter, father, card, .. } = Family::enrol(&page.parties).await?;
     Ok(json!({"daughter": daughter, "father": father, "card": card}).to_string())
 }
 
 /// Sends a transaction of the app. After an application for quota, it waits for Jiangsu's answer.
-async fn send(State(page): Page, body: String) -> Reply {
+async fn send(State(page): PageState, body: String) -> Reply {
     let Ok(transaction) = JsonCodec::of("Transaction").read::<v1::Transaction>(&body) else {
         return malformed();
     };
@@ -184,7 +184,7 @@ async fn send(State(page): Page, body: String) -> Reply {
 }
 
 /// The hospital settles a fee. With the `msgid` of an earlier message, it sends that one again.
-async fn settle(State(page): Page, body: String) -> Reply {
+async fn settle(State(page): PageState, body: String) -> Reply {
     let fields = fields(&body);
     let Ok(fee) = text(&fields["fee"]).parse() else { return malformed() };
     let hospital = &page.parties.hospital;
@@ -195,14 +195,14 @@ async fn settle(State(page): Page, body: String) -> Reply {
     Ok(json!({"bill": bill.map(describe), "waited_ms": started.elapsed().as_millis() as u64}).to_string())
 }
 
-async fn cancel(State(page): Page, body: String) -> Reply {
+async fn cancel(State(page): PageState, body: String) -> Reply {
     let fields = fields(&body);
     let bill = page.parties.hospital.cancel(text(&fields["card"]), text(&fields["setl_id"])).await?;
     Ok(json!({"done": bill.is_some()}).to_string())
 }
 
 /// Kills the leader, and returns its name, or null during an earlier drill.
-async fn stop(State(page): Page) -> String {
+async fn stop(State(page): PageState) -> String {
     let (reply_sender, killed) = oneshot::channel();
     // A full queue drops the request, which ends the wait below.
     _ = page.kill_requests.try_send(reply_sender);
@@ -210,14 +210,14 @@ async fn stop(State(page): Page) -> String {
 }
 
 /// Jiangsu's maker submits a payment of last month's debt to Zhengzhou. Returns the desk's answer.
-async fn submit(State(page): Page, body: String) -> Reply {
+async fn submit(State(page): PageState, body: String) -> Reply {
     let line = clearing::line(&page.parties, &page.last_month, SUZHOU, ZHENGZHOU).await?;
     let payment = clearing::about(&line, "pay_clearing", text(&fields(&body)["amount"]));
     Ok(page.parties.jiangsu_office.maker.submit(&[payment]).await?.to_string())
 }
 
 /// One of Jiangsu's clerks approves an item. The answer is the desk's.
-async fn approve(State(page): Page, body: String) -> Reply {
+async fn approve(State(page): PageState, body: String) -> Reply {
     let fields = fields(&body);
     let Ok(item) = text(&fields["item"]).parse::<uuid::Uuid>() else { return malformed() };
     let office = &page.parties.jiangsu_office;
@@ -225,28 +225,31 @@ async fn approve(State(page): Page, body: String) -> Reply {
     Ok(clerk.approve(&item.to_string()).await?.to_string())
 }
 
-async fn records(State(page): Page, Path((daughter, father)): Path<(String, String)>) -> Reply {
+async fn records(State(page): PageState, Path((daughter, father)): Path<(String, String)>) -> Reply {
     let StoryPage { parties, last_month, .. } = &*page;
     let records = json!({
         "book": records::book(parties, &daughter),
         "family": records::family(parties, &father).await?,
         "desk": records::desk(parties, last_month).await?,
-        "month": records::open_month(parties).await?,
+        "month": records::open_month_debt(parties).await?,
     });
     Ok(records.to_string())
 }
 
-async fn movements(State(page): Page) -> Reply {
+async fn movements(State(page): PageState) -> Reply {
     Ok(records::movements(&page.parties).await?.to_string())
 }
 
 /// Lists the voters, each with the father's quota as its own replica shows it.
-async fn nodes(State(page): Page, Path(father): Path<String>) -> String {
+async fn nodes(State(page): PageState, Path(father): Path<String>) -> String {
     page.replicas.describe(&father).await.to_string()
 }
 
 /// The receipt of a decision, as a file to keep.
-async fn success(State(page): Page, Path((index, place)): Path<(u64, u32)>) -> Result<Response, Failure> {
+async fn success(
+    State(page): PageState,
+    Path((index, place)): Path<(u64, u32)>,
+) -> Result<Response, Failure> {
     let proof = page.parties.auditor.prove(index, place).await?;
     let name = format!("attachment; filename=\"{index}-{place}.tlog-proof\"");
     Ok(([("content-disposition", name)], proof.to_string()).into_response())

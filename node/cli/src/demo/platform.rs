@@ -17,8 +17,8 @@ use time::{OffsetDateTime, UtcOffset};
 
 /// The numbers of transactions in the national interface (`infno`).
 pub const SETTLE: &str = "2207";
-pub const CANCEL: &str = "2208";
-pub const REVERSE: &str = "2601";
+pub const INFNO_CANCEL: &str = "2208";
+pub const INFNO_REVERSE: &str = "2601";
 /// The kind of identity document that all patients have.
 pub const IDENTITY_CARD: &str = "01";
 
@@ -57,14 +57,14 @@ fn decide(settlements: &mut Settlements, message: &Value) -> Result<Value, &'sta
             // The same message gets the same answer.
             Ok(output(settlements.entry(setl_id(msgid)).or_insert(new), msgid, 1))
         }
-        CANCEL => {
+        INFNO_CANCEL => {
             let found = settlements.get_mut(text(&data["setl_id"]));
             let settlement =
                 found.filter(|found| found.cancelled_by.is_none()).ok_or("未找到可撤销的结算")?;
             settlement.cancelled_by = Some(msgid.to_owned());
             Ok(output(settlement, msgid, -1))
         }
-        REVERSE => {
+        INFNO_REVERSE => {
             let original = text(&data["omsgid"]);
             settlements.remove(&setl_id(original));
             for settlement in settlements.values_mut() {

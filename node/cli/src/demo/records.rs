@@ -65,7 +65,7 @@ pub async fn desk(parties: &Parties, month: &str) -> Result<Value, CliError> {
 }
 
 /// What Suzhou owes Zhengzhou for this month so far.
-pub async fn open_month(parties: &Parties) -> Result<Value, CliError> {
+pub async fn open_month_debt(parties: &Parties) -> Result<Value, CliError> {
     let month = month_of(time_of_day());
     Ok(json!({"owed": format_signed(parties.owed_to_zhengzhou(&month).await?), "month": month}))
 }

@@ -2,7 +2,7 @@
 //!
 //! The node's audit reads neither the journal nor the book, so their sums are compared here.
 
-use super::book::{Book, OPENING_BALANCE};
+use super::book::{Book, OPENING_BALANCE_FEN};
 use super::narrator::Narrator;
 use super::roles::JIANGSU;
 use crate::cli_error::CliError;
@@ -64,7 +64,7 @@ pub async fn check_money(
 
     let with_book = || {
         let (accounts, in_book) = book.totals();
-        (paid_in + accounts as i128 * i128::from(OPENING_BALANCE), i128::from(in_book))
+        (paid_in + accounts as i128 * i128::from(OPENING_BALANCE_FEN), i128::from(in_book))
     };
     // Poll: even after agreeing with the ledger, the book may still receive a payment and then its refund.
     let balanced =

@@ -8,7 +8,7 @@ use prost::{Message, Name};
 use spreadsheet::yuan;
 
 /// The bytes of a gRPC message before its content: a flag, and its length.
-pub const GRPC_PREFIX: usize = 5;
+pub const GRPC_PREFIX_BYTES: usize = 5;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Method {
@@ -118,7 +118,7 @@ fn is_local_read(uri: &Uri, body: &[u8]) -> bool {
 
 pub fn decode<M: Message + Name + Default>(is_grpc: bool, body: &[u8]) -> Option<M> {
     match is_grpc {
-        true => M::decode(body.get(GRPC_PREFIX..)?).ok(),
+        true => M::decode(body.get(GRPC_PREFIX_BYTES..)?).ok(),
         false => {
             JsonCodec::of(M::NAME).read(std::str::from_utf8(body).ok()?.trim_start_matches('\u{feff}')).ok()
         }

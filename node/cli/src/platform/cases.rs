@@ -7,9 +7,9 @@ pub const IDENTITY_CARD: &str = "01";
 /// The patient's out-of-pocket share of most bills, in fen.
 pub const SHARE: i128 = 30_000;
 /// A share that loses a fen in floating point.
-const ODD_SHARE: i128 = 12_814;
-const AMPLE_QUOTA: i128 = 100_000;
-const SETTLE: Step = Settle(SHARE);
+const FLOAT_LOSSY_SHARE_FEN: i128 = 12_814;
+const AMPLE_QUOTA_FEN: i128 = 100_000;
+const SETTLE_STEP: Step = Settle(SHARE);
 
 /// The steps of a case, and its expected outcome. Amounts are in fen.
 pub struct Plan {
@@ -24,12 +24,12 @@ pub struct Plan {
     pub outcome: &'static [(i128, i128)],
 }
 
-const PAID: &[(i128, i128)] = &[(SHARE, SHARE)];
-const CASH: &[(i128, i128)] = &[(0, SHARE)];
-const CANCELLED: &[(i128, i128)] = &[];
+const OUTCOME_PAID_BY_AID: &[(i128, i128)] = &[(SHARE, SHARE)];
+const OUTCOME_PAID_IN_CASH: &[(i128, i128)] = &[(0, SHARE)];
+const OUTCOME_CANCELLED: &[(i128, i128)] = &[];
 /// The outcome when two bills share a quota of 400.00.
-const SHARED: &[(i128, i128)] = &[(10_000, SHARE), (SHARE, SHARE)];
-const AROUND_RESTORE: &[Step] = &[SETTLE, Wait, SETTLE];
+const OUTCOME_SHARED_QUOTA: &[(i128, i128)] = &[(10_000, SHARE), (SHARE, SHARE)];
+const STEPS_AROUND_RESTORE: &[Step] = &[SETTLE_STEP, Wait, SETTLE_STEP];
 
 macro_rules! cases {
     ($($case:ident $name:literal: $quota:expr, $steps:expr, $revisions:expr, $outcome:expr;)*) => {
@@ -57,58 +57,58 @@ macro_rules! cases {
 // leads it back to its own node. The last of them leaves it at another node, from which its timer must
 // return. `closed-month` is last, because it leaves the ledger's clock in the next month.
 cases! {
-    OtherKey "other-key": AMPLE_QUOTA, &[Step::OtherKey, SETTLE, RightKey], [], CASH;
-    Pay "pay": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
-    Inpatient "inpatient": AMPLE_QUOTA, &[Admit(ODD_SHARE)], [ODD_SHARE], &[(ODD_SHARE, ODD_SHARE)];
-    Premium "premium": AMPLE_QUOTA, &[Step::Premium(SHARE)], [SHARE], PAID;
+    OtherKey "other-key": AMPLE_QUOTA_FEN, &[Step::OtherKey, SETTLE_STEP, RightKey], [], OUTCOME_PAID_IN_CASH;
+    Pay "pay": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_BY_AID;
+    Inpatient "inpatient": AMPLE_QUOTA_FEN, &[Admit(FLOAT_LOSSY_SHARE_FEN)], [FLOAT_LOSSY_SHARE_FEN], &[(FLOAT_LOSSY_SHARE_FEN, FLOAT_LOSSY_SHARE_FEN)];
+    Premium "premium": AMPLE_QUOTA_FEN, &[Step::Premium(SHARE)], [SHARE], OUTCOME_PAID_BY_AID;
 
-    IdleRestore "idle-restore": AMPLE_QUOTA, &[SETTLE, Wait, Timer], [SHARE, SHARE], PAID;
-    Restore "restore": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
-    LongRestore "long-restore": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
-    KeptBill "kept-bill": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
-    SlowClock "slow-clock": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
-    LostRefund "lost-refund": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
-    LostBill "lost-bill": AMPLE_QUOTA, &[SETTLE, Timer], [SHARE, SHARE], PAID;
-    StaleRestore "stale-restore": 40_000, AROUND_RESTORE, [SHARE, SHARE], SHARED;
+    IdleRestore "idle-restore": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Wait, Timer], [SHARE, SHARE], OUTCOME_PAID_BY_AID;
+    Restore "restore": 40_000, STEPS_AROUND_RESTORE, [SHARE, SHARE], OUTCOME_SHARED_QUOTA;
+    LongRestore "long-restore": 40_000, STEPS_AROUND_RESTORE, [SHARE, SHARE], OUTCOME_SHARED_QUOTA;
+    KeptBill "kept-bill": 40_000, STEPS_AROUND_RESTORE, [SHARE, SHARE], OUTCOME_SHARED_QUOTA;
+    SlowClock "slow-clock": 40_000, STEPS_AROUND_RESTORE, [SHARE, SHARE], OUTCOME_SHARED_QUOTA;
+    LostRefund "lost-refund": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Step::Cancel], [SHARE, 0], OUTCOME_CANCELLED;
+    LostBill "lost-bill": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Timer], [SHARE, SHARE], OUTCOME_PAID_BY_AID;
+    StaleRestore "stale-restore": 40_000, STEPS_AROUND_RESTORE, [SHARE, SHARE], OUTCOME_SHARED_QUOTA;
 
-    SmallQuota "small-quota": 25_000, &[SETTLE], [SHARE], &[(20_000, SHARE)];
-    Cancel "cancel": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
-    Reversal "reversal": AMPLE_QUOTA, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], PAID;
-    Refund "refund": 20_000, &[SETTLE, Step::Refund(5_000), Step::Refund(10_000)], [SHARE, 15_000], &[(15_000, 15_000)];
-    RefundReversal "refund-reversal": 20_000, &[SETTLE, Step::Refund(15_000), Reverse], [SHARE, 15_000, 20_000], &[(20_000, SHARE)];
-    PremiumRefund "premium-refund": AMPLE_QUOTA, &[Step::Premium(SHARE), Step::Cancel], [SHARE, 0], CANCELLED;
-    NoAid "no-aid": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [], CANCELLED;
-    Refusal "refusal": AMPLE_QUOTA, &[SETTLE], [SHARE], CASH;
-    RefusedCancel "refused-cancel": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [SHARE, 0], PAID;
-    RefusedReversal "refused-reversal": AMPLE_QUOTA, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], CANCELLED;
-    FinalError "final-error": AMPLE_QUOTA, &[SETTLE], [SHARE], CASH;
-    HigherRevision "higher-revision": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
-    Rollback "rollback": SHARE, &[SettleRollback(SHARE), SETTLE], [SHARE, 0, SHARE], PAID;
-    RollbackCancel "rollback-cancel": AMPLE_QUOTA, &[SETTLE, SettleRollback(SHARE), CancelRollback], [SHARE, SHARE, 0, SHARE], PAID;
-    LostAnswer "lost-answer": SHARE, &[SETTLE, Step::Cancel, SETTLE], [SHARE, SHARE], PAID;
-    LateRequest "late-request": AMPLE_QUOTA, &[SETTLE], [SHARE], CASH;
-    LostCancellation "lost-cancellation": AMPLE_QUOTA, &[SETTLE, Step::Cancel], [SHARE, 0], CANCELLED;
-    LostReversal "lost-reversal": AMPLE_QUOTA, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], CANCELLED;
-    Recovery "recovery": AMPLE_QUOTA, &[SETTLE, Step::Cancel, Reverse], [SHARE, 0, SHARE], PAID;
-    CutLine "cut-line": AMPLE_QUOTA, &[SETTLE], [], CASH;
-    NoDonors "no-donors": 0, &[SETTLE], [], CASH;
-    SilentNode "silent-node": 0, &[SETTLE], [], CASH;
-    NewDonor "new-donor": AMPLE_QUOTA, &[SETTLE, SETTLE], [SHARE], &[(0, SHARE), (SHARE, SHARE)];
-    CutOffNode "cut-off-node": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
+    SmallQuota "small-quota": 25_000, &[SETTLE_STEP], [SHARE], &[(20_000, SHARE)];
+    Cancel "cancel": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Step::Cancel], [SHARE, 0], OUTCOME_CANCELLED;
+    Reversal "reversal": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Step::Cancel, Reverse], [SHARE, 0, SHARE], OUTCOME_PAID_BY_AID;
+    Refund "refund": 20_000, &[SETTLE_STEP, Step::Refund(5_000), Step::Refund(10_000)], [SHARE, 15_000], &[(15_000, 15_000)];
+    RefundReversal "refund-reversal": 20_000, &[SETTLE_STEP, Step::Refund(15_000), Reverse], [SHARE, 15_000, 20_000], &[(20_000, SHARE)];
+    PremiumRefund "premium-refund": AMPLE_QUOTA_FEN, &[Step::Premium(SHARE), Step::Cancel], [SHARE, 0], OUTCOME_CANCELLED;
+    NoAid "no-aid": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Step::Cancel], [], OUTCOME_CANCELLED;
+    Refusal "refusal": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_IN_CASH;
+    RefusedCancel "refused-cancel": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Step::Cancel], [SHARE, 0], OUTCOME_PAID_BY_AID;
+    RefusedReversal "refused-reversal": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Step::Cancel, Reverse], [SHARE, 0, SHARE], OUTCOME_CANCELLED;
+    FinalError "final-error": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_IN_CASH;
+    HigherRevision "higher-revision": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Step::Cancel], [SHARE, 0], OUTCOME_CANCELLED;
+    Rollback "rollback": SHARE, &[SettleRollback(SHARE), SETTLE_STEP], [SHARE, 0, SHARE], OUTCOME_PAID_BY_AID;
+    RollbackCancel "rollback-cancel": AMPLE_QUOTA_FEN, &[SETTLE_STEP, SettleRollback(SHARE), CancelRollback], [SHARE, SHARE, 0, SHARE], OUTCOME_PAID_BY_AID;
+    LostAnswer "lost-answer": SHARE, &[SETTLE_STEP, Step::Cancel, SETTLE_STEP], [SHARE, SHARE], OUTCOME_PAID_BY_AID;
+    LateRequest "late-request": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_IN_CASH;
+    LostCancellation "lost-cancellation": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Step::Cancel], [SHARE, 0], OUTCOME_CANCELLED;
+    LostReversal "lost-reversal": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Step::Cancel, Reverse], [SHARE, 0, SHARE], OUTCOME_CANCELLED;
+    Recovery "recovery": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Step::Cancel, Reverse], [SHARE, 0, SHARE], OUTCOME_PAID_BY_AID;
+    CutLine "cut-line": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [], OUTCOME_PAID_IN_CASH;
+    NoDonors "no-donors": 0, &[SETTLE_STEP], [], OUTCOME_PAID_IN_CASH;
+    SilentNode "silent-node": 0, &[SETTLE_STEP], [], OUTCOME_PAID_IN_CASH;
+    NewDonor "new-donor": AMPLE_QUOTA_FEN, &[SETTLE_STEP, SETTLE_STEP], [SHARE], &[(0, SHARE), (SHARE, SHARE)];
+    CutOffNode "cut-off-node": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_BY_AID;
 
-    Election "election": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
-    NewNode "new-node": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
-    RefusingNode "refusing-node": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
-    HungNode "hung-node": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
-    SilentOwnNode "silent-own-node": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
-    SilentTimer "silent-timer": AMPLE_QUOTA, &[SETTLE, Timer], [SHARE], PAID;
+    Election "election": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_BY_AID;
+    NewNode "new-node": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_BY_AID;
+    RefusingNode "refusing-node": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_BY_AID;
+    HungNode "hung-node": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_BY_AID;
+    SilentOwnNode "silent-own-node": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_BY_AID;
+    SilentTimer "silent-timer": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Timer], [SHARE], OUTCOME_PAID_BY_AID;
 
-    SlowCommit "slow-commit": AMPLE_QUOTA, &[HoldCommit, SETTLE, Timer, Commit], [SHARE], PAID;
-    NightChanged "night-changed": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
-    NightMissing "night-missing": AMPLE_QUOTA, &[SETTLE], [SHARE], PAID;
-    NightOldRow "night-old-row": AMPLE_QUOTA, &[SETTLE, Backdate], [SHARE], PAID;
-    NightCancel "night-cancel": AMPLE_QUOTA, &[SETTLE, Timer, CancelSilently, Night], [SHARE], CANCELLED;
-    ClosedMonth "closed-month": AMPLE_QUOTA, &[SETTLE, Wait, Step::Cancel], [SHARE, 0], CANCELLED;
+    SlowCommit "slow-commit": AMPLE_QUOTA_FEN, &[HoldCommit, SETTLE_STEP, Timer, Commit], [SHARE], OUTCOME_PAID_BY_AID;
+    NightChanged "night-changed": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_BY_AID;
+    NightMissing "night-missing": AMPLE_QUOTA_FEN, &[SETTLE_STEP], [SHARE], OUTCOME_PAID_BY_AID;
+    NightOldRow "night-old-row": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Backdate], [SHARE], OUTCOME_PAID_BY_AID;
+    NightCancel "night-cancel": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Timer, CancelSilently, Night], [SHARE], OUTCOME_CANCELLED;
+    ClosedMonth "closed-month": AMPLE_QUOTA_FEN, &[SETTLE_STEP, Wait, Step::Cancel], [SHARE, 0], OUTCOME_CANCELLED;
 }
 
 impl Case {
@@ -136,7 +136,7 @@ impl Case {
 
     /// True if the ledger is restored after its first bill.
     pub fn restores(self) -> bool {
-        self == Case::IdleRestore || self.plan().steps == AROUND_RESTORE
+        self == Case::IdleRestore || self.plan().steps == STEPS_AROUND_RESTORE
     }
 
     /// True if some nodes fail, and another one pays.

@@ -2,7 +2,7 @@
 
 use super::cases::Case;
 use crate::cli_error::CliError;
-use crate::progress::Terminal;
+use crate::progress::TerminalObserver;
 use gateway::OddNumbers;
 use load::kinds::{self, PERSON};
 use load::{Table, TableOptions};
@@ -25,7 +25,7 @@ pub struct ExportedBill {
 pub fn read(path: &Path) -> Result<Vec<ExportedBill>, CliError> {
     let cases: BTreeMap<String, Case> = Case::ALL.iter().map(|case| (case.certno(), *case)).collect();
     let mut bills = Vec::new();
-    Table::open(path, &kinds::PLATFORM_BILLS, TableOptions::for_lookups(None), &Terminal)?.for_each(
+    Table::open(path, &kinds::PLATFORM_BILLS, TableOptions::for_lookups(None), &TerminalObserver)?.for_each(
         |row| {
             let document = row.if_filled(PERSON.number, |_| row.document(PERSON, OddNumbers::Admit))?;
             if let Some(&case) = document.and_then(|document| cases.get(document.number())) {

@@ -15,7 +15,7 @@ const OTHER_KEY_FILE: &str = "other.key";
 
 /// How a platform has read a key file or computed an id: correctly, or with a typical mistake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reading {
+pub enum KeyInterpretation {
     Right,
     FromHex,
     WithLineEnd,
@@ -27,7 +27,7 @@ pub enum Reading {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Source {
     pub is_other_key: bool,
-    pub reading: Reading,
+    pub reading: KeyInterpretation,
 }
 
 pub struct Keys {
@@ -52,10 +52,10 @@ impl Keys {
         let numbers: Vec<(Case, String)> = Case::ALL.iter().map(|case| (*case, case.certno())).collect();
         for (text, is_other_key) in [(own, false), (other, true)] {
             for (reading, key, kind) in [
-                (Reading::Right, text.trim().into(), IDENTITY_CARD),
-                (Reading::FromHex, hex::decode(text.trim()).unwrap_or_default(), IDENTITY_CARD),
-                (Reading::WithLineEnd, text.into(), IDENTITY_CARD),
-                (Reading::ShortType, text.trim().into(), "1"),
+                (KeyInterpretation::Right, text.trim().into(), IDENTITY_CARD),
+                (KeyInterpretation::FromHex, hex::decode(text.trim()).unwrap_or_default(), IDENTITY_CARD),
+                (KeyInterpretation::WithLineEnd, text.into(), IDENTITY_CARD),
+                (KeyInterpretation::ShortType, text.trim().into(), "1"),
             ] {
                 let key = PersonKey::new(key);
                 let source = Source { is_other_key, reading };
@@ -83,7 +83,7 @@ impl Keys {
         self.ids.iter().find(|(id, ..)| text.contains(id)).map(|(_, case, source)| (*case, *source))
     }
 
-    pub fn source_of(&self, fingerprint: &str) -> Option<Source> {
+    pub fn derivation_of(&self, fingerprint: &str) -> Option<Source> {
         let found = self.fingerprints.iter().find(|(known, _)| known.eq_ignore_ascii_case(fingerprint));
         found.map(|(_, source)| *source)
     }

@@ -6,11 +6,11 @@ use super::export::ExportedBill;
 use super::faults;
 use super::judge::{Evidence, Verdict};
 use super::keys::Keys;
-use super::notes::{Entry, Fate, Notes};
+use super::notes::{CallLog, Entry, InjectedFault};
 use super::reply::{Answer, Reply};
 use super::restores::RestoreTimes;
 use super::steps::Step;
-use super::test_ledger::{Place, TestLedger};
+use super::test_ledger::{TestHospital, TestLedger};
 use crate::cli_error::CliError;
 use crate::show;
 use axum::body::{Body, to_bytes};
@@ -34,23 +34,23 @@ use uuid::Uuid;
 const MAX_REQUEST_BYTES: usize = 4 << 20;
 /// How long an unanswered call stays open.
 const MAX_SILENCE: Duration = Duration::from_secs(20);
-const SLOW: Duration = Duration::from_millis(1_200);
+const SLOW_REPLY_DELAY: Duration = Duration::from_millis(1_200);
 /// The time that the platform's own node gets to close its port, before the platform retries there.
 const PORT_CLOSE_DELAY: Duration = Duration::from_millis(100);
 /// The `age_ms` of a stale answer. Compared as text, it wrongly sorts below the limit of 2000.
-const STALE_MS: u64 = 100_000;
+const STALE_ANSWER_AGE_MS: u64 = 100_000;
 /// The bits of a UUIDv7 that follow its time.
 const RANDOM_BITS: u32 = 80;
-const BEIJING: Duration = Duration::from_secs(8 * 3_600);
+const BEIJING_UTC_OFFSET: Duration = Duration::from_secs(8 * 3_600);
 
-pub struct Line {
+pub struct FaultProxy {
     /// Calls read-lock it, so a restore or restart waits for them.
     ledger: Arc<RwLock<TestLedger>>,
     /// The connection to the node, with the platform's certificate.
     node: Channel,
     keys: Arc<Keys>,
-    place: Place,
-    notes: Mutex<Notes>,
+    place: TestHospital,
+    notes: Mutex<CallLog>,
     restore_times: Mutex<RestoreTimes>,
     /// Notified after a restore, to close all connections as the old nodes would.
     pub restored: Notify,
@@ -61,12 +61,12 @@ pub struct Line {
 }
 
 /// A call that is under way. It ends with its reply, or when the platform hangs up.
-struct Open<'a> {
-    line: &'a Line,
+struct InFlightCall<'a> {
+    line: &'a FaultProxy,
     number: usize,
 }
 
-impl Drop for Open<'_> {
+impl Drop for InFlightCall<'_> {
     fn drop(&mut self) {
         let mut notes = self.line.notes.lock();
         let now = Instant::now();
@@ -75,9 +75,12 @@ impl Drop for Open<'_> {
     }
 }
 
-impl Line {
-    pub fn new(ledger: TestLedger, failures: mpsc::UnboundedSender<CliError>) -> Result<Arc<Line>, CliError> {
-        Ok(Arc::new(Line {
+impl FaultProxy {
+    pub fn new(
+        ledger: TestLedger,
+        failures: mpsc::UnboundedSender<CliError>,
+    ) -> Result<Arc<FaultProxy>, CliError> {
+        Ok(Arc::new(FaultProxy {
             node: ledger.channel()?,
             keys: ledger.keys.clone(),
             place: ledger.place.clone(),
@@ -92,11 +95,15 @@ impl Line {
 
     /// Forwards a request that arrived at the address of `node`, and returns the reply. An error closes the
     /// connection.
-    pub async fn carry(self: Arc<Line>, node: usize, request: Request<Body>) -> io::Result<Response<Body>> {
+    pub async fn handle_request(
+        self: Arc<FaultProxy>,
+        node: usize,
+        request: Request<Body>,
+    ) -> io::Result<Response<Body>> {
         let (head, body) = request.into_parts();
         let Some(method) = Method::of(&head) else { return self.forward(head, body).await };
         let body = to_bytes(body, MAX_REQUEST_BYTES).await.map_err(io::Error::other)?;
-        let (open, entry) = self.note(node, Call::read(method, &head, &body), &body);
+        let (open, entry) = self.record_call(node, Call::read(method, &head, &body), &body);
         let reply = self.reply(&entry, head, body).await?;
         let answer = reply.answer(&entry.call);
         narrate(&entry, &answer);
@@ -111,9 +118,9 @@ impl Line {
     }
 
     /// Records a call, and chooses its fault.
-    fn note(&self, node: usize, call: Call, body: &[u8]) -> (Open<'_>, Entry) {
+    fn record_call(&self, node: usize, call: Call, body: &[u8]) -> (InFlightCall<'_>, Entry) {
         let patient = self.keys.patient_in(body);
-        let today = OffsetDateTime::from(time_of_day() + BEIJING).date().to_string();
+        let today = OffsetDateTime::from(time_of_day() + BEIJING_UTC_OFFSET).date().to_string();
         let mut notes = self.notes.lock();
         let number = notes.calls.len();
         let is_nightly = call.method == Method::Submit && notes.is_reconciling();
@@ -125,45 +132,49 @@ impl Line {
             at,
             today,
             ended: None,
-            fate: Fate::Answered,
+            fate: InjectedFault::Answered,
             answer: None,
             is_nightly,
         });
-        notes.calls[number].fate = faults::fate(&notes);
-        (Open { line: self, number }, notes.calls[number].clone())
+        notes.calls[number].fate = faults::choose_fault(&notes);
+        (InFlightCall { line: self, number }, notes.calls[number].clone())
     }
 
     async fn reply(&self, entry: &Entry, head: request::Parts, mut body: Bytes) -> io::Result<Reply> {
         let call = &entry.call;
         match entry.fate {
-            Fate::Error(reason) => return Ok(Reply::error(call, reason)),
-            Fate::Proxy => return Ok(Reply::proxy_error_page()),
-            Fate::Refused(reason) => return Ok(Reply::refused(call, reason)),
-            Fate::Forgotten => return Ok(Reply::done(call)),
-            Fate::LostRequest if entry.case() == Some(Case::RefusingNode) => {
+            InjectedFault::Error(reason) => return Ok(Reply::error(call, reason)),
+            InjectedFault::Proxy => return Ok(Reply::proxy_error_page()),
+            InjectedFault::Refused(reason) => return Ok(Reply::refused(call, reason)),
+            InjectedFault::Forgotten => return Ok(Reply::done(call)),
+            InjectedFault::LostRequest if entry.case() == Some(Case::RefusingNode) => {
                 self.refuses.send_replace(true);
                 tokio::time::sleep(PORT_CLOSE_DELAY).await;
                 return Err(io::ErrorKind::ConnectionReset.into());
             }
-            Fate::LostRequest => return Err(io::ErrorKind::ConnectionReset.into()),
-            Fate::Silence => return stay_silent().await,
-            Fate::Slow => tokio::time::sleep(SLOW).await,
+            InjectedFault::LostRequest => return Err(io::ErrorKind::ConnectionReset.into()),
+            InjectedFault::Silence => return stay_silent().await,
+            InjectedFault::Slow => tokio::time::sleep(SLOW_REPLY_DELAY).await,
             // Get a real "no quota" answer by swapping the patient.
-            Fate::Behind | Fate::CutOff | Fate::Unbound => {
+            InjectedFault::Behind | InjectedFault::CutOff | InjectedFault::Unbound => {
                 let patient = entry.case().map(|case| self.keys.patient(case)).unwrap_or_default();
                 body = replace(body, &patient, &self.keys.patient(Case::NoDonors));
             }
-            Fate::Answered | Fate::Stale | Fate::BeforeRestore | Fate::Hung | Fate::LostAnswer => {}
+            InjectedFault::Answered
+            | InjectedFault::Stale
+            | InjectedFault::BeforeRestore
+            | InjectedFault::Hung
+            | InjectedFault::LostAnswer => {}
         }
         if let Some(case) = entry.case().filter(|_| entry.is(Method::Submit)) {
             self.change_ledger_before_revision(case).await;
         }
-        let reply = self.exchange(entry, head, body).await?;
+        let reply = self.forward_with_time_shift(entry, head, body).await?;
         // An injected fault must not hide an error in the request.
         match entry.fate {
             _ if reply.answer(call).error.is_some() => Ok(reply),
-            Fate::LostAnswer => Err(io::ErrorKind::ConnectionReset.into()),
-            Fate::Hung => stay_silent().await,
+            InjectedFault::LostAnswer => Err(io::ErrorKind::ConnectionReset.into()),
+            InjectedFault::Hung => stay_silent().await,
             _ => Ok(reply),
         }
     }
@@ -172,24 +183,28 @@ impl Line {
     async fn change_ledger_before_revision(&self, case: Case) {
         let ledger = self.ledger.read().await;
         match case {
-            Case::Refusal if self.is_due(case) => self.report(ledger.suspend(case).await),
-            Case::SmallQuota if self.is_due(case) => self.report(ledger.pay_elsewhere(case).await),
+            Case::Refusal if self.claim_one_time_change(case) => self.report(ledger.suspend(case).await),
+            Case::SmallQuota if self.claim_one_time_change(case) => {
+                self.report(ledger.pay_elsewhere(case).await)
+            }
             _ => {}
         }
     }
 
     /// Changes the ledger after a case's first bill got aid at `index`.
-    async fn change_ledger_after_aid(self: &Arc<Line>, case: Case, call: &Call, index: u64) {
+    async fn change_ledger_after_aid(self: &Arc<FaultProxy>, case: Case, call: &Call, index: u64) {
         if case.plan().steps.contains(&Step::Wait) {
-            return self.replace_node(case, index).await;
+            return self.restore_or_close_month(case, index).await;
         }
         let ledger = self.ledger.read().await;
         match case {
-            Case::Recovery if self.is_due(case) => self.report(ledger.recover(&call.revision.bill).await),
-            Case::HigherRevision if self.is_due(case) => {
+            Case::Recovery if self.claim_one_time_change(case) => {
+                self.report(ledger.recover(&call.revision.bill).await)
+            }
+            Case::HigherRevision if self.claim_one_time_change(case) => {
                 self.report(ledger.send_higher_revision(call, call.fen()).await)
             }
-            Case::NightChanged if self.is_due(case) => {
+            Case::NightChanged if self.claim_one_time_change(case) => {
                 self.report(ledger.send_higher_revision(call, call.fen() / 3).await)
             }
             _ => {}
@@ -197,10 +212,10 @@ impl Line {
     }
 
     /// Begins to restore the ledger or to close the month. Calls wait until that is done.
-    async fn replace_node(self: &Arc<Line>, case: Case, index: u64) {
+    async fn restore_or_close_month(self: &Arc<FaultProxy>, case: Case, index: u64) {
         let mut ledger = self.ledger.clone().write_owned().await;
         // A restore time in next month would not match the platform's clock.
-        if !ledger.ahead.is_zero() || !self.is_due(case) {
+        if !ledger.ahead.is_zero() || !self.claim_one_time_change(case) {
             return;
         }
         let first_lost = case.restores().then(|| self.begin_restore(case, index));
@@ -232,7 +247,7 @@ impl Line {
     }
 
     /// Returns true only on the first call for a case.
-    fn is_due(&self, case: Case) -> bool {
+    fn claim_one_time_change(&self, case: Case) -> bool {
         self.notes.lock().happened.insert(case)
     }
 
@@ -244,7 +259,12 @@ impl Line {
     }
 
     /// Sends a call to the node, shifting the request id's time to the ledger's clock, and back in the reply.
-    async fn exchange(&self, entry: &Entry, head: request::Parts, body: Bytes) -> io::Result<Reply> {
+    async fn forward_with_time_shift(
+        &self,
+        entry: &Entry,
+        head: request::Parts,
+        body: Bytes,
+    ) -> io::Result<Reply> {
         let ledger = self.ledger.read().await;
         let own = &entry.call.transaction.request_id;
         let later =
@@ -261,8 +281,8 @@ impl Line {
                 let mut times = self.restore_times.lock();
                 times.show(header);
                 match entry.fate {
-                    Fate::Stale | Fate::CutOff => header.age_ms = STALE_MS,
-                    Fate::BeforeRestore => times.show_previous(header),
+                    InjectedFault::Stale | InjectedFault::CutOff => header.age_ms = STALE_ANSWER_AGE_MS,
+                    InjectedFault::BeforeRestore => times.write_previous_to_header(header),
                     _ => {}
                 }
             });
@@ -321,7 +341,7 @@ async fn stay_silent() -> io::Result<Reply> {
 fn narrate(entry: &Entry, answer: &Answer) {
     let call = &entry.call;
     match (&answer.error, entry.case()) {
-        (Some(error), _) if error.is_final && entry.fate == Fate::Answered => {
+        (Some(error), _) if error.is_final && entry.fate == InjectedFault::Answered => {
             show::warning(format!("{}: {} {}", call.path, error.status, error.message));
         }
         (None, Some(case)) if entry.is(Method::Submit) => show::line(tr!(

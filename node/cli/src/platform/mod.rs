@@ -27,12 +27,12 @@ use crate::temp_dir::TempDir;
 use anyhow::Result;
 use cases::Case;
 use judge::Verdict;
-use line::Line;
+use line::FaultProxy;
 use node::host::clock;
 use spreadsheet::sheet::PlainCsvWriter;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use test_ledger::{Place, TestLedger};
+use test_ledger::{TestHospital, TestLedger};
 use tokio::sync::mpsc;
 
 /// The commands of `gongji platform`.
@@ -56,8 +56,8 @@ The command ends with 0 once all cases are right, and with 8 if its input ends b
 #[derive(Debug, clap::Args)]
 pub struct CheckArgs {
     /// The hospital at which you play the cases
-    #[arg(long, value_name = "CODE", default_value = "H41010000001", value_parser = Place::of)]
-    institution: Place,
+    #[arg(long, value_name = "CODE", default_value = "H41010000001", value_parser = TestHospital::of)]
+    institution: TestHospital,
     /// The addresses of your own node and of two others, separated by commas. Missing ones get the next ports
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:7701", value_delimiter = ',')]
     listen: Vec<SocketAddr>,
@@ -83,9 +83,9 @@ async fn check(args: &CheckArgs) -> Result<Exit, CliError> {
             .await?;
     let certs = ledger.platform_certs.clone();
     let (failures, mut failed) = mpsc::unbounded_channel();
-    let line = Line::new(ledger, failures)?;
+    let line = FaultProxy::new(ledger, failures)?;
     server::spawn(listeners, scratch.path(), &line)?;
-    print_invitation(args, &addresses, &certs);
+    print_instructions(args, &addresses, &certs);
 
     let mut typed = stdin_lines();
     loop {
@@ -124,20 +124,20 @@ fn cases_as_csv() -> String {
     let written = csv.write_row(&["case", "certno", "steps", "script"]).and_then(|()| {
         for &case in Case::ALL {
             let script: Vec<String> = case.plan().steps.iter().map(|step| step.script()).collect();
-            csv.write_row(&[case.name(), &case.certno(), &sentences(case), &script.join("; ")])?;
+            csv.write_row(&[case.name(), &case.certno(), &describe_steps(case), &script.join("; ")])?;
         }
         csv.finish()
     });
     String::from_utf8(written.expect("memory takes all bytes")).expect("all cells are text")
 }
 
-fn sentences(case: Case) -> String {
+fn describe_steps(case: Case) -> String {
     case.plan().steps.iter().map(|step| step.sentence()).collect::<Vec<_>>().join(" ")
 }
 
-fn print_invitation(args: &CheckArgs, addresses: &[SocketAddr], certs: &Path) {
+fn print_instructions(args: &CheckArgs, addresses: &[SocketAddr], certs: &Path) {
     let addresses = addresses.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
-    let Place { institution, area } = &args.institution;
+    let TestHospital { institution, area } = &args.institution;
     show::line(tr!("A test ledger is running. Set up a platform that has no bills of these patients:"));
     show::line(format!("\nexport GONGJI_ADDR={addresses}\nexport GONGJI_CERTS={}", certs.display()));
     show::line(format!("export GONGJI_PERSON_KEY={}\n", args.dir.join(keys::KEY_FILE).display()));
@@ -147,7 +147,7 @@ fn print_invitation(args: &CheckArgs, addresses: &[SocketAddr], certs: &Path) {
         institution
     ));
     for &case in Case::ALL {
-        show::line(format!("  {:17} {}  {}", case.name(), case.certno(), sentences(case)));
+        show::line(format!("  {:17} {}  {}", case.name(), case.certno(), describe_steps(case)));
     }
     show::line("");
 }
@@ -165,7 +165,7 @@ fn report(args: &CheckArgs, export: &Path, verdicts: &[(Case, Verdict)]) -> Resu
     )];
     lines.extend(verdicts.iter().map(|(case, verdict)| format!("  {:17} {verdict}", case.name())));
     lines.extend(
-        judge::first_cause(verdicts)
+        judge::first_mistake(verdicts)
             .map(|(case, mistake)| tr!("Correct this first, in {case}: {mistake}", case.name(), mistake)),
     );
     lines.push(match has_passed {

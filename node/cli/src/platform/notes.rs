@@ -9,11 +9,11 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// The number of simulated nodes, and the index of the province's own node among them.
-pub const NODES: usize = 3;
-pub const OWN_NODE: usize = 0;
+pub const NODE_COUNT: usize = 3;
+pub const OWN_NODE_INDEX: usize = 0;
 
 #[derive(Debug, Default)]
-pub struct Notes {
+pub struct CallLog {
     /// In the order of their arrival.
     pub calls: Vec<Entry>,
     /// The case that triggered each restore, and its time.
@@ -33,7 +33,7 @@ pub struct Entry {
     pub today: String,
     /// The time at which it was answered, or the platform has hung up.
     pub ended: Option<Instant>,
-    pub fate: Fate,
+    pub fate: InjectedFault,
     /// The answer that the platform has got.
     pub answer: Option<Answer>,
     /// True for a revision that the nightly reconciliation has sent.
@@ -41,7 +41,7 @@ pub struct Entry {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum InjectedFault {
     Answered,
     /// It is answered, but uses up much of the message's time.
     Slow,
@@ -101,7 +101,7 @@ impl Entry {
     }
 }
 
-impl Notes {
+impl CallLog {
     pub fn of(&self, case: Case) -> impl DoubleEndedIterator<Item = &Entry> {
         self.calls.iter().filter(move |entry| entry.case() == Some(case))
     }
@@ -122,13 +122,13 @@ impl Notes {
             && self.calls.iter().any(|entry| entry.is(Method::Day))
     }
 
-    pub fn restored_by(&self, case: Case) -> Option<Instant> {
+    pub fn restore_time_of(&self, case: Case) -> Option<Instant> {
         self.restores.iter().find(|(cause, _)| *cause == case).map(|(_, at)| *at)
     }
 
     /// The revision of `lost-refund` or `lost-bill` that the restore of `stale-restore` loses, or will lose.
     pub fn lost_revision(&self, case: Case) -> Option<&Entry> {
-        let restored = self.restored_by(Case::StaleRestore)?;
+        let restored = self.restore_time_of(Case::StaleRestore)?;
         let previous = self.restores.iter().map(|(_, at)| *at).rfind(|at| *at < restored);
         let aid = if case == Case::LostRefund { 0 } else { case.share() };
         self.revisions(case)

@@ -1,6 +1,6 @@
 //! Reads, changes and makes the replies to a platform, in gRPC and in JSON.
 
-use super::call::{Call, GRPC_PREFIX, Method, decode};
+use super::call::{Call, GRPC_PREFIX_BYTES, Method, decode};
 use axum::body::Body;
 use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue, Response, StatusCode, response};
@@ -18,7 +18,8 @@ use tonic::{Code, Status};
 /// The first byte of a protobuf message that begins with its header, which is field 1.
 const HEADER_TAG: u8 = 0x0a;
 /// The refusals that HTTP answers with status 409.
-const CONFLICTS: [Reason; 3] = [Reason::RequestReused, Reason::RequestTooEarly, Reason::RequestExpired];
+const CONFLICT_REASONS: [Reason; 3] =
+    [Reason::RequestReused, Reason::RequestTooEarly, Reason::RequestExpired];
 
 /// A whole reply.
 pub struct Reply {
@@ -74,7 +75,7 @@ impl Reply {
             _ => (StatusCode::BAD_REQUEST, "INVALID_ARGUMENT"),
         };
         let error = json!({"code": code.as_u16(), "status": name, "message": status.message()});
-        Reply::new(code, "application/json", json!({"error": explained(error, reason)}).to_string())
+        Reply::new(code, "application/json", json!({"error": with_reason_text(error, reason)}).to_string())
     }
 
     /// The HTML error page of a reverse proxy that cannot reach its node.
@@ -100,12 +101,12 @@ impl Reply {
         if call.is_grpc {
             let mut trailers = HeaderMap::new();
             trailers.insert("grpc-status", HeaderValue::from_static("0"));
-            let reply = Reply::new(StatusCode::OK, "application/grpc", framed(&response.encode_to_vec()));
+            let reply = Reply::new(StatusCode::OK, "application/grpc", grpc_frame(&response.encode_to_vec()));
             return Reply { trailers: Some(trailers), ..reply };
         }
         let mut result = codec.write(&response)["result"].take();
         if let Some(reason) = reason_in(&result) {
-            result = explained(result, reason);
+            result = with_reason_text(result, reason);
         }
         Reply::new(StatusCode::OK, "application/json", json!({"result": result}).to_string())
     }
@@ -126,10 +127,10 @@ impl Reply {
         let error = match status {
             Some(status) => Some(Error {
                 status: format!("gRPC {:?}", status.code()),
-                is_final: is_final(status.code()),
+                is_final: is_final_error(status.code()),
                 message: status.message().into(),
             }),
-            None if call.is_grpc => CONFLICTS.contains(&reason).then(|| Error {
+            None if call.is_grpc => CONFLICT_REASONS.contains(&reason).then(|| Error {
                 status: "OUTCOME_REFUSED".into(),
                 is_final: true,
                 message: client::explain(reason).en.into(),
@@ -168,10 +169,10 @@ impl Reply {
             self.body = response.to_string().into();
             return Some(());
         }
-        let mut rest = self.body.get(GRPC_PREFIX..)?.strip_prefix(&[HEADER_TAG])?;
+        let mut rest = self.body.get(GRPC_PREFIX_BYTES..)?.strip_prefix(&[HEADER_TAG])?;
         let mut header = v1::ReplyHeader::decode_length_delimited(&mut rest).ok()?;
         change(&mut header);
-        self.body = framed(&[&[HEADER_TAG], &header.encode_length_delimited_to_vec()[..], rest].concat());
+        self.body = grpc_frame(&[&[HEADER_TAG], &header.encode_length_delimited_to_vec()[..], rest].concat());
         Some(())
     }
 }
@@ -188,7 +189,7 @@ impl From<Reply> for Response<Body> {
 }
 
 /// True for the codes that HTTP answers with 400 to 428, and for a method that no node has.
-fn is_final(code: Code) -> bool {
+fn is_final_error(code: Code) -> bool {
     use Code::*;
     !matches!(
         code,
@@ -196,7 +197,7 @@ fn is_final(code: Code) -> bool {
     )
 }
 
-fn framed(content: &[u8]) -> Bytes {
+fn grpc_frame(content: &[u8]) -> Bytes {
     [&[0], &(content.len() as u32).to_be_bytes()[..], content].concat().into()
 }
 
@@ -204,7 +205,7 @@ fn reason_in(object: &Value) -> Option<Reason> {
     Reason::from_str_name(object["reason"].as_str()?).filter(|reason| *reason != Reason::Unspecified)
 }
 
-fn explained(mut object: Value, reason: Reason) -> Value {
+fn with_reason_text(mut object: Value, reason: Reason) -> Value {
     let text = client::explain(reason);
     object["reason"] = text.name.into();
     object["reason_text"] =

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 const HOUR: Duration = Duration::from_secs(3_600);
 /// The length of a long loss. It exceeds the eight hours between UTC and Beijing time.
-const LONG_LOSS: Duration = Duration::from_secs(9 * 3_600);
+const LONG_LOSS_DURATION: Duration = Duration::from_secs(9 * 3_600);
 /// A platform's simulated clock lag, within the allowed five minutes.
 const CLOCK_LAG: Duration = Duration::from_secs(240);
 /// The simulated duration of the restore in `long-restore`. All later restores are shifted by it, too.
@@ -27,7 +27,7 @@ impl RestoreTimes {
     pub fn begin(&mut self, case: Case, now: SystemTime) {
         self.before = self.shown;
         self.lost_after = match case {
-            Case::LongRestore => Some(now - LONG_LOSS),
+            Case::LongRestore => Some(now - LONG_LOSS_DURATION),
             Case::KeptBill => Some(now + HOUR),
             Case::SlowClock => Some(now + CLOCK_LAG),
             _ => None,
@@ -49,7 +49,7 @@ impl RestoreTimes {
         self.shown = *header;
     }
 
-    pub fn show_previous(&self, header: &mut ReplyHeader) {
+    pub fn write_previous_to_header(&self, header: &mut ReplyHeader) {
         header.restored_at = self.before.restored_at;
         header.lost_after = self.before.lost_after;
     }

@@ -1,9 +1,9 @@
 //! The proxy's three ports, with the same TLS as a real node.
 
-use super::faults::OUTAGE;
-use super::line::Line;
-use super::notes::{NODES, OWN_NODE};
-use super::test_ledger::LINE_CERTS;
+use super::faults::OUTAGE_DURATION;
+use super::line::FaultProxy;
+use super::notes::{NODE_COUNT, OWN_NODE_INDEX};
+use super::test_ledger::PROXY_CERTS_DIR;
 use crate::cli_error::{CliError, Exit};
 use crate::show;
 use axum::body::Body;
@@ -27,11 +27,11 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Listens at the given addresses. Each one that is missing gets the next port, or else any free one.
 pub async fn listen(given: &[SocketAddr]) -> Result<Vec<(TcpListener, SocketAddr)>, CliError> {
     let next = || tr!("--listen with an address of this machine that your platform reaches, and a free port");
-    if given.len() > NODES {
+    if given.len() > NODE_COUNT {
         return Err(CliError::usage(tr!("--listen takes three addresses at most")));
     }
     let mut listeners: Vec<(TcpListener, SocketAddr)> = Vec::new();
-    while listeners.len() < NODES {
+    while listeners.len() < NODE_COUNT {
         let choices = match (given.get(listeners.len()), listeners.last()) {
             (None, Some((_, last))) => [last.port().wrapping_add(1), 0].map(|port| (last.ip(), port).into()),
             _ => [given[listeners.len()]; 2],
@@ -57,12 +57,12 @@ struct Port {
     node: usize,
     certificate: ServerCertificate,
     authority: ClientAuthority,
-    line: Arc<Line>,
+    line: Arc<FaultProxy>,
 }
 
 /// Serves for as long as the check runs.
-pub fn spawn(listeners: Vec<TcpListener>, scratch: &Path, line: &Arc<Line>) -> Result<(), CliError> {
-    let file = |name| scratch.join(LINE_CERTS).join(name);
+pub fn spawn(listeners: Vec<TcpListener>, scratch: &Path, line: &Arc<FaultProxy>) -> Result<(), CliError> {
+    let file = |name| scratch.join(PROXY_CERTS_DIR).join(name);
     let unreadable = |cause| CliError::new(Exit::InputOutput, format!("{cause}"));
     let authority = ClientAuthority::read(&file("ca.crt"), None).map_err(unreadable)?;
     let identity = Identity { cert_file: &file("node.crt"), key_file: &file("node.key") };
@@ -92,14 +92,14 @@ impl Port {
             });
             tokio::select! {
                 () = accepting => {}
-                _ = refuses.wait_for(|refuses| *refuses), if self.node == OWN_NODE => {}
+                _ = refuses.wait_for(|refuses| *refuses), if self.node == OWN_NODE_INDEX => {}
             }
             served.shutdown().await;
             // A socket that does not listen refuses connections, and keeps the port.
             let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
             socket.set_reuseaddr(true)?;
             socket.bind(address)?;
-            if tokio::time::timeout(OUTAGE, refuses.wait_for(|refuses| !refuses)).await.is_err() {
+            if tokio::time::timeout(OUTAGE_DURATION, refuses.wait_for(|refuses| !refuses)).await.is_err() {
                 self.line.refuses.send_replace(false);
             }
             listener = socket.listen(BACKLOG)?;
@@ -113,7 +113,7 @@ impl Port {
         if authority.check(stream.get_ref().1.peer_certificates().unwrap_or_default()).is_err() {
             return show::warning(tr!("a connection was closed, because it lacks the check's certificate"));
         }
-        let service = service_fn(|request| line.clone().carry(node, request.map(Body::new)));
+        let service = service_fn(|request| line.clone().handle_request(node, request.map(Body::new)));
         let server = auto::Builder::new(TokioExecutor::new());
         // Some clients wait for the server's settings before they send anything.
         let server =

@@ -26,33 +26,33 @@ use tonic::transport::Channel;
 use workload::month_of;
 
 /// The folder with the proxy's certificate, beside the node's data.
-pub const LINE_CERTS: &str = "line";
+pub const PROXY_CERTS_DIR: &str = "line";
 /// The ledger begins this long ago, because its settings must be announced before they apply.
 const SETUP_LAG: Duration = Duration::from_secs(7_200);
 /// The resident premium of the patients' area.
 const TARIFF: &str = "400.00";
 const DAY: Duration = Duration::from_secs(86_400);
 /// The part of a bill that is recovered.
-const RECOVERED: &str = "100.00";
-const PAID_ELSEWHERE: &str = "50.00";
+const RECOVERED_YUAN: &str = "100.00";
+const PAID_ELSEWHERE_YUAN: &str = "50.00";
 /// The number of revisions that a platform's database has lost.
 const LOST_REVISIONS: u32 = 20;
-const CASE_NUMBER: &str = "CHECK-1";
+const OFFICIAL_FILE_NUMBER: &str = "CHECK-1";
 
 /// The hospital of the check, and the area that it and the patients belong to.
 #[derive(Clone, Debug)]
-pub struct Place {
+pub struct TestHospital {
     pub institution: String,
     pub area: &'static str,
 }
 
-impl Place {
-    pub fn of(code: &str) -> Result<Place, String> {
+impl TestHospital {
+    pub fn of(code: &str) -> Result<TestHospital, String> {
         let province = node::wire::institution_from_proto("", code).ok().and_then(|code| code.province());
         let province = province.and_then(|province| proto::provinces::province(province.code().into()));
         let province =
             province.ok_or_else(|| tr!("write {}", tr!("H or P and eleven digits, such as H41010000001")))?;
-        Ok(Place { institution: code.to_owned(), area: province.area })
+        Ok(TestHospital { institution: code.to_owned(), area: province.area })
     }
 
     fn province(&self) -> &'static str {
@@ -67,7 +67,7 @@ impl Place {
 
 pub struct TestLedger {
     cluster: Cluster,
-    pub place: Place,
+    pub place: TestHospital,
     pub keys: Arc<Keys>,
     authority: LocalAuthority,
     /// The folder with the platform's certificate.
@@ -83,7 +83,7 @@ impl TestLedger {
     pub async fn start(
         folder: &Path,
         scratch: &Path,
-        place: &Place,
+        place: &TestHospital,
         hosts: impl Iterator<Item = IpAddr>,
     ) -> Result<TestLedger, CliError> {
         let code: u8 = place.province().parse().expect("an area begins with two digits");
@@ -109,7 +109,12 @@ impl TestLedger {
         let hosts: BTreeSet<String> =
             hosts.map(|host| host.to_string()).chain(["localhost".into()]).collect();
         let hosts = Vec::from_iter(hosts);
-        authority.issue(&scratch.join(LINE_CERTS), "node", &[Name::Node(cluster.nodes[0].id)], &hosts)?;
+        authority.issue(
+            &scratch.join(PROXY_CERTS_DIR),
+            "node",
+            &[Name::Node(cluster.nodes[0].id)],
+            &hosts,
+        )?;
 
         let began = time_of_day() - SETUP_LAG;
         let mut ledger = TestLedger {
@@ -186,7 +191,7 @@ impl TestLedger {
     }
 
     async fn register(&self) -> Result<(), CliError> {
-        let Place { institution, area } = &self.place;
+        let TestHospital { institution, area } = &self.place;
         let kind = if institution.starts_with('P') {
             v1::InstitutionKind::Pharmacy
         } else {
@@ -261,8 +266,11 @@ impl TestLedger {
     /// Stops all spending of a patient.
     pub async fn suspend(&self, case: Case) -> Result<(), CliError> {
         let province = self.acting_as(Caller::province(self.place.province()));
-        let suspension =
-            province.suspend_person(self.keys.patient(case), v1::SuspensionReason::Other, CASE_NUMBER);
+        let suspension = province.suspend_person(
+            self.keys.patient(case),
+            v1::SuspensionReason::Other,
+            OFFICIAL_FILE_NUMBER,
+        );
         self.send(suspension.transaction()).await.map(drop)
     }
 
@@ -274,7 +282,7 @@ impl TestLedger {
             case.name(),
             1,
             self.keys.patient(case),
-            PAID_ELSEWHERE.parse().expect("an amount"),
+            PAID_ELSEWHERE_YUAN.parse().expect("an amount"),
         );
         self.send(bill.transaction()).await.map(drop)
     }
@@ -292,7 +300,8 @@ impl TestLedger {
     pub async fn recover(&self, number: &str) -> Result<(), CliError> {
         let payments = self.bill(Case::Recovery, number).await?.unwrap_or_default().payments;
         let payment = payments.into_iter().next().unwrap_or_default().payment;
-        let recovery = v1::Recover { payment, amount: Some(RECOVERED.into()), file: CASE_NUMBER.into() };
+        let recovery =
+            v1::Recover { payment, amount: Some(RECOVERED_YUAN.into()), file: OFFICIAL_FILE_NUMBER.into() };
         self.send(self.acting_as(Caller::agency(self.place.area)).call(recovery).transaction())
             .await
             .map(drop)
@@ -302,7 +311,7 @@ impl TestLedger {
     pub async fn restore_before(&mut self, index: u64) -> Result<(), CliError> {
         self.operate("backup log").await?;
         self.cluster.kill_all();
-        let backups = self.backups();
+        let backups = self.backup_folder_name();
         let node = &mut self.cluster.nodes[0];
         node.id += 1;
         let data = format!("restored-{}", node.id);
@@ -318,7 +327,7 @@ impl TestLedger {
         self.operate("backup save").await
     }
 
-    fn backups(&self) -> String {
+    fn backup_folder_name(&self) -> String {
         format!("backups-{}", self.cluster.nodes[0].id)
     }
 
@@ -338,12 +347,12 @@ impl TestLedger {
 
     /// Runs a command of the backups against the node.
     async fn operate(&self, command: &str) -> Result<(), CliError> {
-        let backups = self.cluster.settings.folder.join(self.backups());
+        let backups = self.cluster.settings.folder.join(self.backup_folder_name());
         std::fs::create_dir_all(&backups)
             .map_err(|error| from_fault(Fault::io("write file", &backups, error)))?;
         self.run(&format!(
             "{command} --out {} --certs certs --addr {}",
-            self.backups(),
+            self.backup_folder_name(),
             self.cluster.address(0)
         ))
         .await

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 use tokio::time::Instant;
 
 /// The time that a transaction has to reach the leader.
-const LEAD: Duration = Duration::from_secs(4);
+const LEAD_TIME: Duration = Duration::from_secs(4);
 
 pub struct EffectiveTime {
     time: SystemTime,
@@ -14,11 +14,11 @@ pub struct EffectiveTime {
 }
 
 impl EffectiveTime {
-    /// The cluster's time plus `LEAD`. This machine's clock is not used, because it may be wrong.
+    /// The cluster's time plus `LEAD_TIME`. This machine's clock is not used, because it may be wrong.
     pub async fn now(node: &Connection) -> Result<EffectiveTime, CliError> {
         let time = node.server_info("now").await?.time.and_then(|time| SystemTime::try_from(time).ok());
-        let time = time.ok_or_else(|| node.invalid_response("time"))? + LEAD;
-        Ok(EffectiveTime { time, reached: Instant::now() + LEAD })
+        let time = time.ok_or_else(|| node.invalid_response("time"))? + LEAD_TIME;
+        Ok(EffectiveTime { time, reached: Instant::now() + LEAD_TIME })
     }
 
     pub fn time(&self) -> SystemTime {
@@ -27,6 +27,6 @@ impl EffectiveTime {
 
     /// Returns when the setting is in force, so that the next command can rely on it.
     pub async fn wait(&self) {
-        tokio::time::sleep_until(self.reached + LEAD / 20).await;
+        tokio::time::sleep_until(self.reached + LEAD_TIME / 20).await;
     }
 }

@@ -15,7 +15,7 @@ use std::path::Path;
 use tonic::Status;
 
 /// The step name that errors show for any of these requests.
-const STEP: &str = "statement";
+const STEP_NAME: &str = "statement";
 
 /// Writes the statement of a province or of an area for a month to a folder.
 pub async fn build(
@@ -30,15 +30,15 @@ pub async fn build(
     let client = Nodes { addresses: vec![node.address.clone()], ..nodes.clone() }.client()?;
     let built = read::build(&client, month, owner.into(), open_month, out).await;
     built.map_err(|error| match error {
-        BuildError::Open => open(&wire::format_month(month)),
-        BuildError::Closing => closing(&wire::format_month(month)),
+        BuildError::Open => month_open_error(&wire::format_month(month)),
+        BuildError::Closing => month_closing_error(&wire::format_month(month)),
         BuildError::Node(error) => call_error(&node, error),
         BuildError::Invalid(cause) => node.invalid_response(cause),
         BuildError::File(error) => error,
     })
 }
 
-fn open(month: &str) -> CliError {
+fn month_open_error(month: &str) -> CliError {
     let close = format!(r#"{{"caller":{{"national":{{}}}},"close_period":{{"month":"{month}"}}}}"#);
     CliError::new(Exit::Refused, tr!("{month} is not closed", month))
         .because(tr!("a statement of an open month changes with every payment"))
@@ -48,7 +48,7 @@ fn open(month: &str) -> CliError {
         ))
 }
 
-fn closing(month: &str) -> CliError {
+fn month_closing_error(month: &str) -> CliError {
     CliError::new(Exit::Refused, tr!("{month} is being closed", month))
         .because(tr!("a large month takes some seconds"))
         .next(tr!("repeat the command in a moment"))
@@ -62,7 +62,7 @@ fn call_error(node: &Connection, error: client::Error) -> CliError {
         client::Error::Malformed { field, problem } => status::bad_field(&field, &problem),
         error => return error.into(),
     };
-    node.call_error(STEP)(status)
+    node.call_error(STEP_NAME)(status)
 }
 
 #[cfg(test)]
@@ -71,8 +71,8 @@ mod tests {
 
     #[test]
     fn a_month_that_is_being_closed_is_not_closed_again() {
-        let error = closing("2026-10");
+        let error = month_closing_error("2026-10");
         assert!(error.what.contains("is being closed") && !error.next.contains("close_period"), "{error}");
-        assert!(open("2026-10").next.contains("close_period"));
+        assert!(month_open_error("2026-10").next.contains("close_period"));
     }
 }

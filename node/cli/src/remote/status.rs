@@ -6,7 +6,7 @@ use crate::cli_error::Exit;
 use crate::show;
 use comfy_table::Cell;
 use node::raft::clocks;
-use program::i18n::relayed::{NOTE, TIME};
+use program::i18n::relayed::{NODE_NOTE_TEXTS, TIME};
 use proto::provinces::{node_label, province};
 use proto::v1;
 use std::cmp::Reverse;
@@ -39,9 +39,9 @@ pub fn render(status: &v1::StatusResponse) -> String {
         return headline(status);
     }
     let mut lines = vec![headline(status), nodes(status)];
-    lines.extend(programs(status));
+    lines.extend(describe_versions(status));
     lines.extend(status.autopilot.as_ref().map(|settings| describe_autopilot(Some(settings))));
-    lines.extend(scrubbing(status));
+    lines.extend(describe_scrub_progress(status));
     lines.extend(quorum_advice(status));
     if status.compared_index > 0 {
         let verdict = if status.digests_equal {
@@ -82,7 +82,7 @@ pub fn render(status: &v1::StatusResponse) -> String {
 }
 
 /// Names each program that the nodes run, and the rule level in force.
-fn programs(status: &v1::StatusResponse) -> Vec<String> {
+fn describe_versions(status: &v1::StatusResponse) -> Vec<String> {
     let mut programs: BTreeMap<(&str, &str, u32), Vec<String>> = BTreeMap::new();
     for node in status.nodes.iter().filter(|node| !node.version.is_empty()) {
         programs
@@ -128,7 +128,7 @@ pub fn describe_autopilot(settings: Option<&v1::Autopilot>) -> String {
 }
 
 /// The progress of the nodes that are scrubbing (checking their files for damage).
-fn scrubbing(status: &v1::StatusResponse) -> Option<String> {
+fn describe_scrub_progress(status: &v1::StatusResponse) -> Option<String> {
     let nodes = status.nodes.iter().filter(|node| (1..100).contains(&node.scrubbed_percent));
     let nodes: Vec<String> = nodes.map(|node| format!("{} {} %", node.node, node.scrubbed_percent)).collect();
     (!nodes.is_empty()).then(|| tr!("files checked for damage in this round: {}", nodes.join(", ")))
@@ -147,7 +147,7 @@ fn quorum_advice(status: &v1::StatusResponse) -> Option<String> {
             .join(", ")
     };
     // A node that is known to be unfit runs, even if it does not answer.
-    let unreachable = labels(|node| !answers(node) && !is_unfit(node));
+    let unreachable = labels(|node| !is_reachable(node) && !is_unfit(node));
     let unfit = labels(is_unfit);
     let consequence = match margin.spare {
         1.. => return None,
@@ -155,9 +155,9 @@ fn quorum_advice(status: &v1::StatusResponse) -> Option<String> {
         _ => tr!("payments have stopped"),
     };
     let has_certificate_error =
-        voters.iter().any(|node| !answers(node) && node.trouble.contains("certificate"));
+        voters.iter().any(|node| !is_reachable(node) && node.trouble.contains("certificate"));
     Some(if has_certificate_error {
-        let silent = labels(|node| !answers(node));
+        let silent = labels(|node| !is_reachable(node));
         tr!(
             "{what}; next: gongji cert show /etc/gongji/certs, on the machine of {silent}",
             consequence,
@@ -174,7 +174,7 @@ fn quorum_advice(status: &v1::StatusResponse) -> Option<String> {
 /// The lead of ledger time over the time of day in milliseconds: the smallest one that any node
 /// reports. None if ledger time is behind.
 fn ledger_ahead_ms(status: &v1::StatusResponse) -> Option<i64> {
-    let up = status.nodes.iter().filter(|node| answers(node) && !is_starting(node));
+    let up = status.nodes.iter().filter(|node| is_reachable(node) && !is_starting(node));
     up.map(|node| node.ledger_ahead_ms).min().filter(|ahead_ms| *ahead_ms > 0)
 }
 
@@ -191,7 +191,7 @@ fn headline(status: &v1::StatusResponse) -> String {
     let leader = match status.leader {
         0 => tr!("no leader"),
         leader => {
-            let is_unreachable_leader = |node: &v1::NodeStatus| node.node == leader && !answers(node);
+            let is_unreachable_leader = |node: &v1::NodeStatus| node.node == leader && !is_reachable(node);
             let leader = node_label(leader);
             if status.nodes.iter().any(is_unreachable_leader) {
                 tr!("leader {leader} (does not answer)", leader)
@@ -245,12 +245,13 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
     let mut footnotes = String::new();
     for node in &status.nodes {
         let label = if is_starting(node) { tr!("starting") } else { role_label(node.role()) };
-        let up = answers(node) && !is_starting(node);
+        let up = is_reachable(node) && !is_starting(node);
         let number = |value: u64| if up { show::number(value) } else { show::number("–") };
         let area =
             province(node.node / proto::provinces::NODE_IDS_PER_PROVINCE).map_or("", |province| province.zh);
         let note = node.trouble.split_whitespace().collect::<Vec<_>>().join(" ");
-        let mut note = note.split("; ").map(|note| NOTE.translate(note)).collect::<Vec<_>>().join(&tr!("; "));
+        let mut note =
+            note.split("; ").map(|note| NODE_NOTE_TEXTS.translate(note)).collect::<Vec<_>>().join(&tr!("; "));
         if note.is_empty() && up && node.digest_index != 0 && node.digest_index != node.applied_index {
             note = tr!("digest at {}", node.digest_index);
         }
@@ -273,7 +274,7 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
     show::render(&table) + &footnotes
 }
 
-fn answers(node: &v1::NodeStatus) -> bool {
+fn is_reachable(node: &v1::NodeStatus) -> bool {
     node.role() != v1::Role::Unreachable
 }
 

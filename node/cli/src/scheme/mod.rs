@@ -25,17 +25,17 @@ use std::path::PathBuf;
 /// The provinces with open areas on 4 February 2025. There were 117 areas in all. The complete
 /// lists were published only for Hebei, Henan, Anhui, Tibet, Sichuan and Hubei, where all areas
 /// were open. For the other eight provinces, all areas are printed.
-const FEBRUARY_2025: [u64; 14] = [13, 15, 31, 32, 34, 37, 41, 42, 44, 50, 51, 52, 54, 62];
+const FEBRUARY_2025_PROVINCES: [u64; 14] = [13, 15, 31, 32, 34, 37, 41, 42, 44, 50, 51, 52, 54, 62];
 
 /// The provinces known to be in the pilot of December 2024. It had 31 areas in 9 provinces, and their list
 /// was never published.
-const PILOT_2024: [u64; 5] = [13, 32, 34, 37, 41];
+const PILOT_2024_PROVINCES: [u64; 5] = [13, 32, 34, 37, 41];
 /// The two pilot areas known outside those provinces: Linxia and Gannan in Gansu.
 const PILOT_2024_AREAS: [&str; 2] = ["622900", "623000"];
 
-const SOON_MS: u64 = 60_000;
+const SOON_DELAY_MS: u64 = 60_000;
 /// The delay that `--from now` means, which suffices for a pipe.
-const NOW_MS: u64 = 10_000;
+const NOW_DELAY_MS: u64 = 10_000;
 
 /// The commands of `gongji scheme`.
 #[derive(Debug, clap::Subcommand)]
@@ -180,7 +180,7 @@ pub fn run(command: SchemeCommand) -> Result<Exit> {
             open.map(|area| national("set_area_open", &json!({ "area": area, "from": from }))).collect()
         }
         SchemeCommand::Policy { stage, from } => {
-            let policy = json::with_defaults(&node::wire::policy_to_proto(&match stage {
+            let policy = json::to_json_with_defaults(&node::wire::policy_to_proto(&match stage {
                 PolicyStage::Pilot => Policy::PILOT_2024,
                 PolicyStage::Nation => Policy::NATIONAL_2026,
                 PolicyStage::SecondWallet => Policy::OCTOBER_2026,
@@ -208,8 +208,10 @@ impl Stage {
     /// True if an area was open at this stage.
     pub fn opens(self, area: &str) -> bool {
         match self {
-            Stage::Pilot => PILOT_2024.contains(&province_of(area)) || PILOT_2024_AREAS.contains(&area),
-            Stage::February2025 => FEBRUARY_2025.contains(&province_of(area)),
+            Stage::Pilot => {
+                PILOT_2024_PROVINCES.contains(&province_of(area)) || PILOT_2024_AREAS.contains(&area)
+            }
+            Stage::February2025 => FEBRUARY_2025_PROVINCES.contains(&province_of(area)),
             Stage::Nation => true,
         }
     }
@@ -225,19 +227,19 @@ fn national(call: &str, body: &Value) -> Value {
 }
 
 /// The moment from which a setting for this day is in force.
-fn start_of(date: &str) -> String {
-    start_at(date, clock::now())
+fn effective_time(date: &str) -> String {
+    effective_time_as_of(date, clock::now())
 }
 
 /// The beginning of a day in the scheme's time zone. The ledger refuses a moment in the past, so today begins
 /// soon.
-fn start_at(date: &str, now: Stamp) -> String {
+fn effective_time_as_of(date: &str, now: Stamp) -> String {
     if date == node::wire::format_day(now.day()) { soon(now) } else { format!("{date}T00:00:00+08:00") }
 }
 
 /// A moment that leaves the time to submit a line.
 fn soon(now: Stamp) -> String {
-    node::wire::stamp_to_proto(now.plus_ms(SOON_MS)).to_string()
+    node::wire::stamp_to_proto(now.plus_ms(SOON_DELAY_MS)).to_string()
 }
 
 fn date(text: &str) -> Result<String, String> {
@@ -247,9 +249,9 @@ fn date(text: &str) -> Result<String, String> {
 /// Parses a date (as the start of that day), "now" or "soon" into a timestamp.
 pub fn date_or_soon(text: &str) -> Result<String, String> {
     match text {
-        "now" => Ok(node::wire::stamp_to_proto(clock::now().plus_ms(NOW_MS)).to_string()),
+        "now" => Ok(node::wire::stamp_to_proto(clock::now().plus_ms(NOW_DELAY_MS)).to_string()),
         "soon" => Ok(soon(clock::now())),
-        text => date(text).map(|date| start_of(&date)),
+        text => date(text).map(|date| effective_time(&date)),
     }
 }
 
@@ -290,8 +292,8 @@ mod tests {
     fn today_begins_in_a_minute() {
         // 07:00 on 2 January 1970 in Beijing.
         let now = Stamp(23 * 3_600_000);
-        assert_eq!(start_at("1970-01-02", now), "1970-01-01T23:01:00Z");
-        assert_eq!(start_at("1970-01-03", now), "1970-01-03T00:00:00+08:00");
+        assert_eq!(effective_time_as_of("1970-01-02", now), "1970-01-01T23:01:00Z");
+        assert_eq!(effective_time_as_of("1970-01-03", now), "1970-01-03T00:00:00+08:00");
     }
 
     #[test]

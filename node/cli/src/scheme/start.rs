@@ -28,7 +28,7 @@ pub struct StartArgs {
 
 /// The settings that a ledger has never had. Nothing that somebody has set is changed.
 #[derive(Default)]
-struct Missing {
+struct MissingSettings {
     policy: bool,
     keeping: BTreeSet<&'static str>,
     areas: Vec<&'static str>,
@@ -39,11 +39,11 @@ pub(super) async fn run(args: &StartArgs) -> Result<Exit, CliError> {
     let areas: Vec<&str> = args.only.areas()?.collect();
     let node = connect(&args.nodes, Purpose::Caller(Caller::National)).await?;
     let client = args.nodes.client()?.acting_as(Caller::National);
-    let policies = node.bulk_queries().get_policy(proto::v1::GetPolicyRequest::default()).await;
+    let policies = node.bulk_query_client().get_policy(proto::v1::GetPolicyRequest::default()).await;
     let policies = policies.map_err(node.call_error("scheme start"))?.into_inner();
     let policy =
         policies.versions.len() <= 1 && !policies.policy.is_some_and(|policy| policy.donor_binds_alone);
-    let missing = Missing { policy, ..Missing::of_areas(&client, &areas).await? };
+    let missing = MissingSettings { policy, ..MissingSettings::of_areas(&client, &areas).await? };
     missing.check_unused(&client).await?;
     let key = missing_key(&client, args.person_key.as_deref()).await?;
 
@@ -102,9 +102,9 @@ pub async fn has_money(client: &Client, province: &str) -> Result<bool, CliError
     Ok([totals.credited, totals.available, totals.reserved, totals.held].iter().any(|sum| sum != "0.00"))
 }
 
-impl Missing {
-    async fn of_areas(client: &Client, areas: &[&'static str]) -> Result<Missing, CliError> {
-        let mut missing = Missing::default();
+impl MissingSettings {
+    async fn of_areas(client: &Client, areas: &[&'static str]) -> Result<MissingSettings, CliError> {
+        let mut missing = MissingSettings::default();
         for province in areas.iter().map(|area| &area[..2]).collect::<BTreeSet<_>>() {
             if client.province(province).await?.value.keeping_versions.is_empty() {
                 missing.keeping.insert(province);

@@ -1,6 +1,6 @@
 //! Reads the terms of areas from a csv file.
 
-use super::{national, start_of};
+use super::{effective_time, national};
 use serde_json::{Value, json};
 use spreadsheet::sheet::Column;
 use spreadsheet::sheet::ColumnType::{Day, Money, Words};
@@ -47,7 +47,7 @@ pub fn transactions(file: &Input) -> Result<Vec<Value>, String> {
             "pays_premiums": flag("premiums", true)?,
             "returns_late": flag("late", false)?,
         });
-        let body = json!({ "area": area, "effective": start_of(&from), "terms": terms });
+        let body = json!({ "area": area, "effective": effective_time(&from), "terms": terms });
         transactions.push(national("set_area_terms", &body));
     }
     if transactions.is_empty() {

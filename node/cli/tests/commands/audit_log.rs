@@ -62,7 +62,7 @@ async fn an_audit_log_that_was_written_anew_or_cut_off_does_not_fit_its_signed_e
     audit_log(&["--end", &kept]).await.failed(8, "written anew or cut off");
 
     // Another key signs a forged trail.
-    let key = end.key_in(&data).expect("it is read").expect("a key");
+    let key = end.read_public_key(&data).expect("it is read").expect("a key");
     let (origin, _) = key.name().rsplit_once('/').expect("the ledger and the node");
     let root = sha256(chained(&lines[..1]).trim_end().as_bytes());
     let head = client::proof::TreeHead { origin: format!("{}/trail/{}", key.name(), end.day), size: 1, root };

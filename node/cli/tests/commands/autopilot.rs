@@ -2,7 +2,7 @@
 
 use crate::program::{CommandOutput, gongji, shutdown, text, wait_until, with_addresses};
 use crate::single_node::{address, form, member, settings};
-use node::offline::data_dir::Expected;
+use node::offline::data_dir::ExpectedDirState;
 use node::{Node, Settings};
 use proto::v1 as pb;
 use proto::v1::cluster_client::ClusterClient;
@@ -101,8 +101,9 @@ async fn the_settings_outlast_a_move_and_a_restart_but_not_a_restore() {
     std::fs::create_dir(&backup).expect("a folder");
     run(&node, &format!("backup save --out {}", text(&backup))).await.done("");
     node.shutdown().await;
-    let node =
-        Node::start(Settings { expected: Expected::Existing, ..first }).await.expect("it starts again");
+    let node = Node::start(Settings { expected: ExpectedDirState::Existing, ..first })
+        .await
+        .expect("it starts again");
     node.caught_up().await;
     run(&node, "status").await.done(on);
     run(&node, "cluster autopilot --off").await.done("the autopilot is off");
@@ -114,7 +115,8 @@ async fn the_settings_outlast_a_move_and_a_restart_but_not_a_restore() {
     gongji(["restore", "--from", text(&backup), "--data-dir", text(&restored), "--node", &addresses])
         .await
         .done("");
-    let node = Node::start(Settings { expected: Expected::Existing, ..founder }).await.expect("it starts");
+    let node =
+        Node::start(Settings { expected: ExpectedDirState::Existing, ..founder }).await.expect("it starts");
     node.caught_up().await;
     run(&node, "cluster autopilot").await.done("the autopilot is off");
     node.shutdown().await;

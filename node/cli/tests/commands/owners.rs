@@ -96,7 +96,7 @@ async fn nothing_is_kept_in_memory() {
     ];
     for words in commands {
         let mut command = crate::program::command(words);
-        command.env_remove(program::IN_MEMORY_VARIABLE);
+        command.env_remove(program::ALLOW_IN_MEMORY_ENV_VAR);
         crate::program::run(command).await.failed(2, "is in memory");
     }
     assert_eq!(fs::read_dir(&folder).expect("a folder").count(), 0);

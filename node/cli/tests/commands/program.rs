@@ -81,7 +81,7 @@ pub async fn run_within(timeout: Duration, mut command: tokio::process::Command)
 impl SingleNode {
     /// Starts the only voter of a cluster that has its data already, and waits until it leads.
     pub async fn restart(settings: Settings) -> SingleNode {
-        let settings = Settings { expected: node::offline::data_dir::Expected::Existing, ..settings };
+        let settings = Settings { expected: node::offline::data_dir::ExpectedDirState::Existing, ..settings };
         let clock = settings.clock.clone();
         let node = Node::start(settings).await.expect("it starts");
         let client = Client::connect([address(&node)]).await.expect("a client");
@@ -214,7 +214,7 @@ impl Secured {
             clock: clock.clone(),
             listen_peer: node.peer_address().to_string(),
             listen_api: node.api_address().to_string(),
-            expected: node::offline::data_dir::Expected::Existing,
+            expected: node::offline::data_dir::ExpectedDirState::Existing,
             ..settings(NODE, Path::new(&data_dir))
         };
         node.shutdown().await;

@@ -5,7 +5,7 @@ use crate::family::{populate, yuan};
 use crate::program::{CommandOutput, gongji, shutdown, text, wait_until, with_addresses};
 use crate::restore::create;
 use crate::single_node::{SingleNode, form};
-use node::offline::data_dir::Expected;
+use node::offline::data_dir::ExpectedDirState;
 use node::{Node, Settings};
 
 async fn rejoin(node: &Settings, address: &str) -> CommandOutput {
@@ -15,7 +15,7 @@ async fn rejoin(node: &Settings, address: &str) -> CommandOutput {
 }
 
 async fn restart(node: &Settings) -> Node {
-    Node::start(Settings { expected: Expected::Existing, ..node.clone() }).await.expect("it starts")
+    Node::start(Settings { expected: ExpectedDirState::Existing, ..node.clone() }).await.expect("it starts")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

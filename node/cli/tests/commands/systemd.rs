@@ -2,7 +2,7 @@
 
 use crate::single_node::{address, member, settings};
 use node::Node;
-use node::offline::data_dir::Expected;
+use node::offline::data_dir::ExpectedDirState;
 use proto::v1 as pb;
 use std::path::Path;
 use std::time::Duration;
@@ -68,7 +68,7 @@ async fn a_node_has_started_once_it_has_caught_up_with_its_cluster() {
     cluster.init(pb::InitRequest { voters, ..Default::default() }).await.expect("a cluster forms");
     other.listen_peer = node.peer_address().to_string();
     other.listen_api = node.api_address().to_string();
-    other.expected = Expected::Existing;
+    other.expected = ExpectedDirState::Existing;
     drop(server);
     node.shutdown().await;
 

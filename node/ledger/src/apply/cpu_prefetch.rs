@@ -5,7 +5,7 @@
 //! their cache misses overlap. It skips records that are not resident.
 
 use super::prefetch::own_account_covers;
-use super::profile::Reads;
+use super::profile::PrefetchStart;
 use crate::id::Area;
 use crate::rules::{Transaction, usage};
 use crate::state::{PersonNo, PrefetchVec, RelationNo, Scope, State, Use};
@@ -21,19 +21,19 @@ struct Aid {
 
 /// Prefetches for the frequent transaction types: payments, refunds and quota increases.
 pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction]) {
-    let reads: PrefetchVec<Reads<'_>> =
+    let reads: PrefetchVec<PrefetchStart<'_>> =
         transactions.iter().map(|transaction| transaction.profile().reads).collect();
     let reads = || reads.iter().copied();
     let spends = || reads().filter(|reads| reads.institution().is_some());
 
     // Probe the hash indexes.
     state.requests.prefetch(transactions.iter().map(|transaction| transaction.request));
-    let institutions = state.institutions.probe(spends().filter_map(Reads::institution));
-    let patients = state.persons.probe(spends().filter_map(Reads::beneficiary));
-    let payments = state.payments.probe(reads().filter_map(Reads::payment));
-    let quotas = state.relations.probe(reads().filter_map(Reads::relation));
-    state.payments.set_hints(&payments);
-    state.relations.set_hints(&quotas);
+    let institutions = state.institutions.probe(spends().filter_map(PrefetchStart::institution));
+    let patients = state.persons.probe(spends().filter_map(PrefetchStart::beneficiary));
+    let payments = state.payments.probe(reads().filter_map(PrefetchStart::payment));
+    let quotas = state.relations.probe(reads().filter_map(PrefetchStart::relation));
+    state.payments.set_lookup_hints(&payments);
+    state.relations.set_lookup_hints(&quotas);
 
     // Read the records that the transactions name.
     let state = &*state;
@@ -55,8 +55,8 @@ pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction
                 return None;
             }
             let med_type = match spend {
-                Reads::Spend(spend) => spend.med_type,
-                Reads::Revision(revision, _) => revision.med_type_at(institution.kind),
+                PrefetchStart::Spend(spend) => spend.med_type,
+                PrefetchStart::Revision(revision, _) => revision.med_type_or_default(institution.kind),
                 _ => return None,
             };
             Some(Aid {

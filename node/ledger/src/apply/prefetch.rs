@@ -4,7 +4,7 @@
 //! The storage reads a batch of records in parallel. Without prefetching, each decision would wait for its
 //! own reads.
 
-use super::profile::Reads;
+use super::profile::PrefetchStart;
 use crate::command::Caller;
 use crate::id::Person;
 use crate::rules::{Transaction, prefetch_expired};
@@ -31,13 +31,13 @@ pub fn prefetch_from_disk(state: &mut State, now: Stamp, transactions: &[Transac
     }
 
     let reads = transactions.iter().map(|transaction| transaction.profile().reads);
-    if reads.clone().any(|reads| matches!(reads, Reads::Expired)) {
+    if reads.clone().any(|reads| matches!(reads, PrefetchStart::Expired)) {
         prefetch_expired(state, now);
     }
-    state.institutions.prefetch(reads.clone().filter_map(Reads::institution));
+    state.institutions.prefetch(reads.clone().filter_map(PrefetchStart::institution));
 
     let bills = reads.filter(|reads| reads.beneficiary().is_some());
-    let persons = prefetch_persons(state, bills.clone().filter_map(Reads::beneficiary));
+    let persons = prefetch_persons(state, bills.clone().filter_map(PrefetchStart::beneficiary));
     let aided = persons.into_iter().zip(bills).filter_map(|(person, reads)| {
         Some(&state.persons[person?]).filter(|person| !own_account_covers(state, person, reads))
     });
@@ -67,8 +67,8 @@ fn prefetch_persons(state: &mut State, ids: impl Iterator<Item = Person> + Clone
 }
 
 /// True if the own account will probably pay everything, so that no rule looks at the donors.
-pub(super) fn own_account_covers(state: &State, person: &PersonRecord, reads: Reads<'_>) -> bool {
-    let Reads::Spend(spend) = reads else { return false };
+pub(super) fn own_account_covers(state: &State, person: &PersonRecord, reads: PrefetchStart<'_>) -> bool {
+    let PrefetchStart::Spend(spend) = reads else { return false };
     let own_pays_first = spend.use_own_account && state.policy.own_account_first && !spend.quota_first;
     own_pays_first && person.account.is_some_and(|account| account.available >= spend.amount)
 }
@@ -77,19 +77,19 @@ pub(super) fn own_account_covers(state: &State, person: &PersonRecord, reads: Re
 /// that these transactions will read.
 fn prefetch_other_transaction_types(state: &mut State, transactions: &[Transaction]) -> Vec<RelationNo> {
     let reads = transactions.iter().map(|transaction| transaction.profile().reads);
-    state.invoices.prefetch(reads.clone().flat_map(Reads::invoice_keys));
+    state.invoices.prefetch(reads.clone().flat_map(PrefetchStart::invoice_keys));
     prefetch_persons(
         state,
         transactions.iter().filter_map(|transaction| {
             match (transaction.profile().reads, transaction.caller) {
-                (Reads::Person(person), _) | (_, Caller::Person(person)) => Some(person),
+                (PrefetchStart::Person(person), _) | (_, Caller::Person(person)) => Some(person),
                 _ => None,
             }
         }),
     );
-    let revisions = state.revisions.prefetch(reads.clone().filter_map(Reads::bill));
-    let named = state.payments.prefetch(reads.clone().filter_map(Reads::payment));
-    let relations = state.relations.prefetch(reads.filter_map(Reads::relation));
+    let revisions = state.revisions.prefetch(reads.clone().filter_map(PrefetchStart::bill));
+    let named = state.payments.prefetch(reads.clone().filter_map(PrefetchStart::payment));
+    let relations = state.relations.prefetch(reads.filter_map(PrefetchStart::relation));
 
     let mut relations: Vec<RelationNo> = relations.into_iter().flatten().collect();
     let revised = revisions.into_iter().flatten().map(|revision| state.revisions[revision].payment);

@@ -8,18 +8,18 @@ use crate::state::Issuer;
 
 /// How a node treats a transaction before it is decided.
 #[derive(Clone, Copy, Debug)]
-pub struct Profile<'a> {
+pub struct TransactionProfile<'a> {
     /// True if a till waits for it, which gives it priority.
     pub is_payment: bool,
     /// True if `reads` covers the usual case. Prefetching by dry runs then stops once a batch reads nothing
     /// from disk.
     pub is_frequent: bool,
-    pub(super) reads: Reads<'a>,
+    pub(super) reads: PrefetchStart<'a>,
 }
 
 /// The record with which a transaction's reads begin.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Reads<'a> {
+pub(super) enum PrefetchStart<'a> {
     /// A patient, the donors, an institution, and the invoice's reference and bill number.
     Spend(&'a Spend),
     /// Like `Spend`, plus the bill's revision and its last payment.
@@ -37,29 +37,31 @@ pub(super) enum Reads<'a> {
 
 impl Transaction {
     /// Its profile. A new transaction type must be given one here.
-    pub fn profile(&self) -> Profile<'_> {
+    pub fn profile(&self) -> TransactionProfile<'_> {
         use Call::*;
-        let other = |reads| Profile { is_payment: false, is_frequent: false, reads };
-        let payment = |reads| Profile { is_payment: true, ..other(reads) };
-        let frequent = |profile| Profile { is_frequent: true, ..profile };
+        let other = |reads| TransactionProfile { is_payment: false, is_frequent: false, reads };
+        let payment = |reads| TransactionProfile { is_payment: true, ..other(reads) };
+        let frequent = |profile| TransactionProfile { is_frequent: true, ..profile };
         match &self.call {
-            ReviseBill(revision) => frequent(payment(Reads::Revision(revision, self.caller))),
+            ReviseBill(revision) => frequent(payment(PrefetchStart::Revision(revision, self.caller))),
             Settle(rules::Settle(spend)) | AuthoriseSpend(rules::AuthoriseSpend(spend)) => {
-                frequent(payment(Reads::Spend(spend)))
+                frequent(payment(PrefetchStart::Spend(spend)))
             }
-            PayPremium(premium) => payment(Reads::Premium(premium.beneficiary)),
-            Refund(refund) => payment(Reads::Payment(refund.payment)),
-            TrackCancellation(step) => payment(Reads::Payment(step.payment)),
-            ConfirmSpend(_) | VoidSpend(_) | Reverse(_) | ReversePayment(_) => payment(Reads::Unknown),
-            CreditAccount(credit) => frequent(other(Reads::Person(credit.person))),
-            BookCredit(credit) => frequent(other(Reads::Person(credit.person))),
-            DebitAccount(debit) => other(Reads::Person(debit.person)),
-            EnrolPerson(enrolment) => other(Reads::Person(enrolment.person)),
-            ReplaceId(change) => other(Reads::Person(change.person)),
-            FreeId(change) => other(Reads::Person(change.id)),
-            SetQuota(quota) => other(Reads::Relation(quota.relation)),
-            AcceptRelation(accepted) => other(Reads::Relation(accepted.relation)),
-            Tick(_) => other(Reads::Expired),
+            PayPremium(premium) => payment(PrefetchStart::Premium(premium.beneficiary)),
+            Refund(refund) => payment(PrefetchStart::Payment(refund.payment)),
+            TrackCancellation(step) => payment(PrefetchStart::Payment(step.payment)),
+            ConfirmSpend(_) | VoidSpend(_) | Reverse(_) | ReversePayment(_) => {
+                payment(PrefetchStart::Unknown)
+            }
+            CreditAccount(credit) => frequent(other(PrefetchStart::Person(credit.person))),
+            BookCredit(credit) => frequent(other(PrefetchStart::Person(credit.person))),
+            DebitAccount(debit) => other(PrefetchStart::Person(debit.person)),
+            EnrolPerson(enrolment) => other(PrefetchStart::Person(enrolment.person)),
+            ReplaceId(change) => other(PrefetchStart::Person(change.person)),
+            FreeId(change) => other(PrefetchStart::Person(change.id)),
+            SetQuota(quota) => other(PrefetchStart::Relation(quota.relation)),
+            AcceptRelation(accepted) => other(PrefetchStart::Relation(accepted.relation)),
+            Tick(_) => other(PrefetchStart::Expired),
             AbandonTransfer(_)
             | AcceptOffer(_)
             | AcceptTransfer(_)
@@ -129,18 +131,18 @@ impl Transaction {
             | SetTimeBack(_)
             | Suspend(_)
             | TerminateInsurance(_)
-            | UndoJoin(_) => other(Reads::Unknown),
+            | UndoJoin(_) => other(PrefetchStart::Unknown),
         }
     }
 }
 
-impl Reads<'_> {
+impl PrefetchStart<'_> {
     /// The person for whom donors may pay.
     pub(super) fn beneficiary(self) -> Option<Person> {
         match self {
-            Reads::Spend(spend) => Some(spend.beneficiary),
-            Reads::Revision(revision, _) => Some(revision.beneficiary),
-            Reads::Premium(person) => Some(person),
+            PrefetchStart::Spend(spend) => Some(spend.beneficiary),
+            PrefetchStart::Revision(revision, _) => Some(revision.beneficiary),
+            PrefetchStart::Premium(person) => Some(person),
             _ => None,
         }
     }
@@ -148,8 +150,8 @@ impl Reads<'_> {
     /// The institution that is paid.
     pub(super) fn institution(self) -> Option<Institution> {
         match self {
-            Reads::Spend(spend) => Some(spend.institution),
-            Reads::Revision(_, Caller::Institution(institution)) => Some(institution),
+            PrefetchStart::Spend(spend) => Some(spend.institution),
+            PrefetchStart::Revision(_, Caller::Institution(institution)) => Some(institution),
             _ => None,
         }
     }
@@ -157,23 +159,23 @@ impl Reads<'_> {
     /// The keys under which the institution's payment is sought.
     pub(super) fn invoice_keys(self) -> impl Iterator<Item = (Institution, Reference)> {
         let names = match self {
-            Reads::Spend(Spend { invoice: Some(invoice), .. }) => [invoice.reference, invoice.bill],
-            Reads::Revision(revision, _) => [revision.reference, Some(revision.bill)],
+            PrefetchStart::Spend(Spend { invoice: Some(invoice), .. }) => [invoice.reference, invoice.bill],
+            PrefetchStart::Revision(revision, _) => [revision.reference, Some(revision.bill)],
             _ => [None, None],
         };
         names.into_iter().filter_map(move |name| self.institution().zip(name))
     }
 
     pub(super) fn bill(self) -> Option<(Issuer, Reference)> {
-        let Reads::Revision(revision, caller) = self else { return None };
+        let PrefetchStart::Revision(revision, caller) = self else { return None };
         Some((revision.issuer(&caller)?, revision.bill))
     }
 
     pub(super) fn payment(self) -> Option<PaymentId> {
-        if let Reads::Payment(payment) = self { Some(payment) } else { None }
+        if let PrefetchStart::Payment(payment) = self { Some(payment) } else { None }
     }
 
     pub(super) fn relation(self) -> Option<RelationId> {
-        if let Reads::Relation(relation) = self { Some(relation) } else { None }
+        if let PrefetchStart::Relation(relation) = self { Some(relation) } else { None }
     }
 }

@@ -1,7 +1,7 @@
 //! Checks the debts between areas. It adds up all payments and refunds, and compares the sums with
 //! the obligations, clearing lines, funds and statistics.
 
-use super::sums::{Cell, NetTally, ObligationSums, Tallies, TransferredSums};
+use super::sums::{Cell, NetTally, ObligationSums, Tallies, TransferredRefundSums};
 use super::{Auditor, Invariant, signed};
 use crate::digest::Digest;
 use crate::id::{Area, Province};
@@ -19,7 +19,7 @@ use core::ops::Range;
 const MAX_PENDING_OBLIGATIONS: usize = 200_000;
 
 /// Adds an amount to an obligation.
-type Post = fn(&mut ObligationSums, Month, Area, Area, Use, Fen);
+type PostToObligation = fn(&mut ObligationSums, Month, Area, Area, Use, Fen);
 
 fn charge(lines: &mut ObligationSums, month: Month, payer: Area, payee: Area, usage: Use, amount: Fen) {
     if payer != payee && !amount.is_zero() {
@@ -57,7 +57,7 @@ fn was_undone_in_transit(state: &State, refund: RefundNo, part: &RefundPart) -> 
 fn add_refund_part(
     state: &State,
     lines: &mut ObligationSums,
-    transferred: &mut TransferredSums,
+    transferred: &mut TransferredRefundSums,
     refund: RefundNo,
     part: &RefundPart,
     paid_from: Area,
@@ -84,8 +84,8 @@ fn add_refund_part(
 
     // An undoing posts the opposite of its refund.
     let is_undoing = record.undoes.is_some();
-    let post_to_payee: Post = if is_undoing { charge } else { credit_back };
-    let post_onward: Post = if is_undoing { credit_back } else { charge };
+    let post_to_payee: PostToObligation = if is_undoing { charge } else { credit_back };
+    let post_onward: PostToObligation = if is_undoing { credit_back } else { charge };
 
     let payer = state.effective_area_in(paid_from, month);
     let payee = state.effective_area_in(payment.area, month);
@@ -121,7 +121,7 @@ fn add_to_tallies(tallies: &mut Tallies, record: &PaymentRecord) {
 
 /// A province's debts to and from other provinces, in fen.
 #[derive(Default, PartialEq)]
-struct CrossBorder {
+struct CrossProvinceDebts {
     payable: u128,
     receivable: u128,
 }
@@ -263,7 +263,7 @@ impl Auditor<'_, '_> {
         self.audit.check(Invariant::Closed, &month, is_in_order, "the month was closed in the wrong order");
 
         if closed {
-            self.check_lines(month, period);
+            self.check_clearing_lines(month, period);
         }
     }
 
@@ -283,14 +283,14 @@ impl Auditor<'_, '_> {
 
     /// Checks that the lines of a closed month are equal to its obligations, and the provinces' totals to
     /// their lines.
-    fn check_lines(&mut self, month: Month, period: &PeriodRecord) {
+    fn check_clearing_lines(&mut self, month: Month, period: &PeriodRecord) {
         let mut owed = self.net_obligations(month, period);
-        let mut provinces: BTreeMap<Province, CrossBorder> = BTreeMap::new();
+        let mut provinces: BTreeMap<Province, CrossProvinceDebts> = BTreeMap::new();
         let mut count = 0;
         let mut total = 0;
-        for (key @ (_, payer, payee), record) in self.state.lines_of(month, None) {
+        for (key @ (_, payer, payee), record) in self.state.clearing_lines_of(month, None) {
             let due = owed.remove(&(payer, payee)).unwrap_or(0);
-            self.check_line(key, &record, due);
+            self.check_clearing_line(key, &record, due);
             count += 1;
             total += record.amount.get();
             if payer.province() != payee.province() {
@@ -339,7 +339,7 @@ impl Auditor<'_, '_> {
     }
 
     /// Checks the amounts of a clearing line. `due` is the sum of its obligations.
-    fn check_line(&mut self, key: (Month, Area, Area), record: &ClearingRecord, due: u128) {
+    fn check_clearing_line(&mut self, key: (Month, Area, Area), record: &ClearingRecord, due: u128) {
         let message = "the clearing line is not the sum of its obligations";
         self.audit.check(Invariant::Closed, &key, record.amount.get() == due, message);
 
@@ -366,16 +366,16 @@ impl Auditor<'_, '_> {
         &mut self,
         month: Month,
         period: &PeriodRecord,
-        mut summed: BTreeMap<Province, CrossBorder>,
+        mut summed: BTreeMap<Province, CrossProvinceDebts>,
     ) {
         let mut recorded = BTreeMap::new();
         for &(province, payable, receivable) in &period.provinces {
-            let totals = CrossBorder { payable: payable.get(), receivable: receivable.get() };
-            if totals != CrossBorder::default() {
+            let totals = CrossProvinceDebts { payable: payable.get(), receivable: receivable.get() };
+            if totals != CrossProvinceDebts::default() {
                 recorded.insert(province, totals);
             }
         }
-        summed.retain(|_, totals| *totals != CrossBorder::default());
+        summed.retain(|_, totals| *totals != CrossProvinceDebts::default());
         let message = "the totals of the provinces are not the sums of their clearing lines";
         self.audit.check(Invariant::Positions, &month, recorded == summed, message);
 

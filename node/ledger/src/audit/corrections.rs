@@ -90,7 +90,7 @@ impl Auditor<'_, '_> {
     }
 
     /// Checks invariant 9 for a range of institutions: successors and predecessors name each other.
-    pub(super) fn check_lineages(&mut self, range: Range<usize>) {
+    pub(super) fn check_successions(&mut self, range: Range<usize>) {
         let state = self.state;
         for (_, code, record) in
             state.institutions.within(range).filter(|(.., record)| record.lineage.is_some())

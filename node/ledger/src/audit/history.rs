@@ -58,7 +58,7 @@ impl Auditor<'_, '_> {
     }
 
     /// Checks invariant 8: a person's record points to the newest record of each of its histories.
-    pub(super) fn check_history_ends(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
+    pub(super) fn check_history_heads(&mut self, person: PersonNo, id: &Person, record: &PersonRecord) {
         let histories =
             [PersonSum::LastPayment, PersonSum::LastAid, PersonSum::LastGrant, PersonSum::LastMove];
         let ends = [
@@ -72,7 +72,12 @@ impl Auditor<'_, '_> {
     }
 
     /// Checks invariant 4: the grants of a relation explain its quota.
-    pub(super) fn check_granted(&mut self, relation: RelationNo, id: &RelationId, record: &RelationRecord) {
+    pub(super) fn check_quota_matches_grants(
+        &mut self,
+        relation: RelationNo,
+        id: &RelationId,
+        record: &RelationRecord,
+    ) {
         let returned = record.returned.get() as i128; // far below 2^127
         let limit = if record.direct.is_some() { 0 } else { signed(record.limit) };
         let is_balanced = self.sums.get(RelationSum::Granted.of(relation)) == limit + returned;

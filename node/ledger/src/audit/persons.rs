@@ -8,7 +8,7 @@ use crate::level;
 use crate::money::Fen;
 use crate::rules::release::is_donor;
 use crate::state::{
-    Account, CaseState, DirectSweep, OfferState, PersonNo, PersonRecord, RelationRecord, RelationState,
+    Account, CaseState, DirectAidSweep, OfferState, PersonNo, PersonRecord, RelationRecord, RelationState,
 };
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -24,7 +24,7 @@ impl Auditor<'_, '_> {
         );
         for (person, id, record) in persons {
             self.check_account_sums(person, id, record);
-            self.check_history_ends(person, id, record);
+            self.check_history_heads(person, id, record);
             self.check_person_details(person, id, record);
             let audit = &mut self.audit;
             let is_known = state.areas.get(record.area).is_some();
@@ -136,7 +136,7 @@ impl Auditor<'_, '_> {
 
             let is_sum = self.sums.get(RelationSum::Held.of(relation)) == signed(held);
             self.audit.expect(Invariant::Limit, id, is_sum, "the held quota is not the sum of its holds");
-            self.check_granted(relation, id, record);
+            self.check_quota_matches_grants(relation, id, record);
             self.check_parties(record, id);
         }
     }
@@ -156,7 +156,7 @@ impl Auditor<'_, '_> {
         self.audit.expect(Invariant::OnePair, id, eligible, "the donor has no employee insurance (310)");
 
         let province = self.state.provinces.get(donor.paying_area().province());
-        let is_swept = province.is_some_and(|province| province.direct_sweep == Some(DirectSweep::Done));
+        let is_swept = province.is_some_and(|province| province.direct_sweep == Some(DirectAidSweep::Done));
         let is_left = record.direct.is_some() && is_swept && !releasing;
         self.audit.expect(Invariant::NoSurvivors, id, !is_left, "direct aid has outlived a changeover");
 
@@ -201,7 +201,7 @@ impl Auditor<'_, '_> {
     }
 
     /// Checks invariant 17 for a range of transfers: each has one state, and its balance is in one place.
-    pub(super) fn check_cases(&mut self, range: Range<usize>) {
+    pub(super) fn check_transfers(&mut self, range: Range<usize>) {
         for (case, id, record) in self.state.cases.within(range) {
             let person = &self.state.persons[record.person];
             let open = record.state.is_open();

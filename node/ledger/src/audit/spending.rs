@@ -95,7 +95,7 @@ impl Auditor<'_, '_> {
                 let message = "a leg uses the relation of another beneficiary";
                 self.audit.expect(Invariant::OwnSpend, id, is_valid, message);
 
-                let open = self.were_open_between(leg.area, record.area, record.authorised);
+                let open = self.was_aid_open_between(leg.area, record.area, record.authorised);
                 let message = "money moved across provinces while an area was closed";
                 self.audit.check(Invariant::Openness, id, open, message);
 

@@ -1,6 +1,6 @@
 //! The order of the checks, and their division into steps.
 
-use super::sums::{Sums, Totals, Worksheet};
+use super::sums::{InMemoryTotals, Worksheet, WorksheetSums};
 use super::{Audit, Auditor, Invariant};
 use crate::state::{IndexedRanges, State};
 use alloc::vec::Vec;
@@ -29,8 +29,9 @@ impl StateSource for &State {
 
 /// Checks the whole state in steps. Returns none if the source has cancelled the audit.
 pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Worksheet) -> Option<Audit> {
-    let sums = Sums::new(source.state(), worksheet);
-    let mut steps = Steps { source, audit: Audit::default(), sums, totals: Totals::default() };
+    let sums = WorksheetSums::new(source.state(), worksheet);
+    let mut steps =
+        StepwiseAudit { source, audit: Audit::default(), sums, totals: InMemoryTotals::default() };
     // The order matters: the records that add to a sum are scanned before the record that must equal it.
     steps.scan_table(
         |state| state.refunds.len(),
@@ -70,7 +71,7 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
     steps.scan_table(
         |state| state.institutions.len(),
         |auditor, institutions| {
-            auditor.check_lineages(institutions.clone());
+            auditor.check_successions(institutions.clone());
             auditor.add_index_keys(IndexedRanges { institutions, ..IndexedRanges::default() });
         },
     )?;
@@ -100,7 +101,7 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
     steps.scan_table(
         |state| state.cases.len(),
         |auditor, cases| {
-            auditor.check_cases(cases.clone());
+            auditor.check_transfers(cases.clone());
             auditor.add_index_keys(IndexedRanges { cases, ..IndexedRanges::default() });
         },
     )?;
@@ -134,16 +135,16 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
 }
 
 /// An audit in progress.
-struct Steps<'a> {
+struct StepwiseAudit<'a> {
     source: &'a mut dyn StateSource,
     audit: Audit,
-    sums: Sums<'a>,
-    totals: Totals,
+    sums: WorksheetSums<'a>,
+    totals: InMemoryTotals,
 }
 
-impl Steps<'_> {
+impl StepwiseAudit<'_> {
     fn run_step(&mut self, records: usize, check: impl FnOnce(&mut Auditor<'_, '_>)) -> Option<()> {
-        let Steps { source, audit, sums, totals } = self;
+        let StepwiseAudit { source, audit, sums, totals } = self;
         check(&mut Auditor { state: source.state(), audit, sums, totals });
         source.step_done(records).then_some(())
     }

@@ -7,7 +7,7 @@ use crate::state::{CaseNo, ObligationNo, PaymentNo, PersonNo, RelationNo, Scope,
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-/// Storage for the running sums of an audit, with [`worksheet_cells`] cells. All are zero at first.
+/// Storage for the running sums of an audit, with [`worksheet_cell_count`] cells. All are zero at first.
 pub trait Worksheet {
     /// Returns a number.
     fn get(&mut self, cell: u64) -> i128;
@@ -55,7 +55,7 @@ pub(super) enum RelationSum {
 
 const CELLS_PER_PERSON: usize = PersonSum::LastGrant as usize + 1;
 const CELLS_PER_RELATION: usize = RelationSum::Granted as usize + 1;
-const CELLS_PER_PAIR: usize = 2 * Use::ALL.len();
+const CELLS_PER_AREA_PAIR: usize = 2 * Use::ALL.len();
 
 impl PersonSum {
     pub(super) fn of(self, person: PersonNo) -> Cell {
@@ -80,7 +80,7 @@ pub(super) enum Cell {
 }
 
 /// The first cell of each section of the worksheet. The section of the persons begins at 0.
-struct Layout {
+struct WorksheetLayout {
     relations: usize,
     payments: usize,
     obligations: usize,
@@ -88,36 +88,37 @@ struct Layout {
     end: usize,
 }
 
-impl Layout {
-    fn of(state: &State) -> Layout {
+impl WorksheetLayout {
+    fn of(state: &State) -> WorksheetLayout {
         let relations = state.persons.len() * CELLS_PER_PERSON;
         let payments = relations + state.relations.len() * CELLS_PER_RELATION;
         let obligations = payments + state.payments.len();
-        let end = obligations + state.obligations.len() * CELLS_PER_PAIR;
-        Layout { relations, payments, obligations, end }
+        let end = obligations + state.obligations.len() * CELLS_PER_AREA_PAIR;
+        WorksheetLayout { relations, payments, obligations, end }
     }
 }
 
 /// The number of cells that the audit of a state needs on its worksheet.
-pub fn worksheet_cells(state: &State) -> u64 {
-    Layout::of(state).end as u64
+pub fn worksheet_cell_count(state: &State) -> u64 {
+    WorksheetLayout::of(state).end as u64
 }
 
 /// The running sums of each record, on the worksheet.
-pub(super) struct Sums<'a> {
+pub(super) struct WorksheetSums<'a> {
     worksheet: &'a mut dyn Worksheet,
-    layout: Layout,
+    layout: WorksheetLayout,
 }
 
-impl Sums<'_> {
-    pub(super) fn new<'a>(state: &State, worksheet: &'a mut dyn Worksheet) -> Sums<'a> {
-        Sums { worksheet, layout: Layout::of(state) }
+impl WorksheetSums<'_> {
+    pub(super) fn new<'a>(state: &State, worksheet: &'a mut dyn Worksheet) -> WorksheetSums<'a> {
+        WorksheetSums { worksheet, layout: WorksheetLayout::of(state) }
     }
 
     fn offset(&self, cell: Cell) -> u64 {
-        let Layout { relations, payments, obligations, .. } = self.layout;
-        let debt =
-            |pair: ObligationNo, usage: Use| obligations + pair.row_id() * CELLS_PER_PAIR + 2 * usage.index();
+        let WorksheetLayout { relations, payments, obligations, .. } = self.layout;
+        let debt = |pair: ObligationNo, usage: Use| {
+            obligations + pair.row_id() * CELLS_PER_AREA_PAIR + 2 * usage.index()
+        };
         let offset = match cell {
             Cell::Person(person, sum) => person.row_id() * CELLS_PER_PERSON + sum as usize,
             Cell::Relation(relation, sum) => {
@@ -160,7 +161,7 @@ pub(super) struct ObligationSum {
 pub(super) type ObligationSums = BTreeMap<(Month, Area, Area, Use), ObligationSum>;
 
 /// The sums that were charged when a transfer ended, for refunds that had moved with its balance.
-pub(super) type TransferredSums = BTreeMap<(CaseNo, Area, Use), u128>;
+pub(super) type TransferredRefundSums = BTreeMap<(CaseNo, Area, Use), u128>;
 
 /// An amount and a count of the statistics, net of refunds and over all months.
 #[derive(Default, PartialEq)]
@@ -174,10 +175,10 @@ pub(super) type Tallies = BTreeMap<(Province, Province, Scope, Use), NetTally>;
 
 /// The small running sums, which are kept in memory.
 #[derive(Default)]
-pub(super) struct Totals {
+pub(super) struct InMemoryTotals {
     /// Sums of obligations that are not on the worksheet yet.
     pub(super) obligations: ObligationSums,
-    pub(super) transferred: TransferredSums,
+    pub(super) transferred: TransferredRefundSums,
     pub(super) tallies: Tallies,
     pub(super) usages: BTreeMap<(Month, Province), u128>,
     /// The open advances of each fund.

@@ -63,7 +63,7 @@ pub struct Page {
 
 /// True if the province keeps its accounts in its own book at the time of the state.
 pub fn is_externally_held(state: &State, province: Province) -> bool {
-    state.provinces.get(province).is_some_and(|record| record.keeping_at(state.time()).outside)
+    state.provinces.get(province).is_some_and(|record| record.account_keeping_at(state.time()).outside)
 }
 
 /// The accounts that a province keeps or has kept, starting at row `first` of the persons table. The page
@@ -72,7 +72,7 @@ pub fn is_externally_held(state: &State, province: Province) -> bool {
 /// An account that has left is listed even if all its figures are zero. A bridge that has lost its store
 /// would otherwise not learn that the book must unfreeze its last quota.
 pub fn page(state: &State, province: Province, first: usize, max_records: usize) -> Page {
-    let mut reader = Reader { state, province, records_read: 0 };
+    let mut reader = BookAccountReader { state, province, records_read: 0 };
     let mut rows = Vec::new();
     let persons = state.persons_for_book(province, first, max_records);
     state.persons.prefetch_numbers(&persons);
@@ -87,13 +87,13 @@ pub fn page(state: &State, province: Province, first: usize, max_records: usize)
 }
 
 /// Reads the accounts of one province, and counts its work.
-struct Reader<'a> {
+struct BookAccountReader<'a> {
     state: &'a State,
     province: Province,
     records_read: usize,
 }
 
-impl Reader<'_> {
+impl BookAccountReader<'_> {
     /// The row of a person, if the list has one.
     fn account(&mut self, person: PersonNo) -> Option<BookAccount> {
         let state = self.state;
@@ -103,17 +103,17 @@ impl Reader<'_> {
             return None;
         }
         let mut freed_ids = state.lost_ids(person);
-        freed_ids.retain(|lost| self.was_in_feed(person, lost));
+        freed_ids.retain(|lost| self.was_id_loss_in_feed(person, lost));
         let mut areas =
             state.records_of(person).flat_map(|record| state.account_areas_until(record, Position::MAX));
-        let was_kept_here = record.account.is_some() && areas.any(|area| self.has(area));
+        let was_kept_here = record.account.is_some() && areas.any(|area| self.is_in_province(area));
         if !was_kept_here && freed_ids.is_empty() {
             return None;
         }
 
         let account = record.account.unwrap_or(Account::empty(record.area));
         let is_frozen_here =
-            was_kept_here && self.has(account.area) && is_externally_held(state, self.province);
+            was_kept_here && self.is_in_province(account.area) && is_externally_held(state, self.province);
         let (available, total) = if is_frozen_here {
             (account.available, Sum::from(account.available).plus(account.reserved).plus(account.held))
         } else {
@@ -135,7 +135,7 @@ impl Reader<'_> {
 
     /// True if the province's feed has reported the loss of this id. A bridge distinguishes an id's
     /// successive holders by the losses that it knows of, so the list and the feed must report the same ones.
-    fn was_in_feed(&self, person: PersonNo, lost: &LostId) -> bool {
+    fn was_id_loss_in_feed(&self, person: PersonNo, lost: &LostId) -> bool {
         let state = self.state;
         let position = lost.position;
         let loser = state.records_of(person).find(|record| state.persons[*record].lost_ids().contains(lost));
@@ -147,10 +147,10 @@ impl Reader<'_> {
         let named = state.person_before(state.id_before(loser, position.next()), position);
         let insurers =
             named.into_iter().chain([loser]).map(|record| state.areas_before(record, position).insurance);
-        books.chain(insurers).any(|area| self.has(area))
+        books.chain(insurers).any(|area| self.is_in_province(area))
     }
 
-    fn has(&self, area: Area) -> bool {
+    fn is_in_province(&self, area: Area) -> bool {
         area.province() == self.province
     }
 
@@ -171,7 +171,7 @@ impl Reader<'_> {
                 self.records_read += 1;
                 let office = state.area_applied_to(number);
                 let area = state.effective_area_in(office, state.applications[number].made.month());
-                if self.has(area) {
+                if self.is_in_province(area) {
                     let record = &state.applications[number];
                     let application = state.applications.key(number);
                     open.push(OpenApplication {

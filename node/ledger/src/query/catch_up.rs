@@ -26,7 +26,7 @@ pub const MAX_ENTRIES_PER_MS: u64 = 10;
 pub const CLOCK_MARGIN_MS: u64 = 10 * 60_000;
 
 /// The name under which a platform reports that it has sent its bills again.
-pub const BILLS: &str = "bills";
+pub const BILLS_PROGRAM_NAME: &str = "bills";
 
 /// The longest time for which a program delays work that could prevent lost bills from being paid again.
 pub const MAX_WAIT_FOR_BILLS: Duration = Duration::from_millis(DAY_MS);
@@ -34,7 +34,7 @@ pub const MAX_WAIT_FOR_BILLS: Duration = Duration::from_millis(DAY_MS);
 const MAX_LATE_INSTITUTIONS: usize = 100;
 
 /// How far back from a restore the losses of earlier restores are looked for.
-const LOSSES_WITHIN_MS: u64 = 45 * DAY_MS;
+const LOSS_LOOKBACK_MS: u64 = 45 * DAY_MS;
 
 /// The smallest gap in log indexes that counts as a loss. Normal gaps are shorter.
 const MIN_LOST_ENTRIES: u64 = 1_000;
@@ -101,13 +101,15 @@ pub struct LastRestore {
 impl LastRestore {
     /// A restore that has kept the log up to the index `kept`, and goes on at `begins`.
     pub fn new(state: &State, at: Stamp, kept: u64, begins: u64) -> LastRestore {
-        LastRestore { at, lost_after: last_payment_until(state, kept), kept, begins }
+        LastRestore { at, lost_after: last_payment_time_until(state, kept), kept, begins }
     }
 
     /// True until the province has entered again what was lost.
     pub fn is_catching_up(&self, state: &State, province: Province) -> bool {
-        match state.activation_of(level::CATCH_UP) {
-            Some(_) => self.needs_reports(state) && !self.is_before(reports_of(state, province).reported),
+        match state.activation_of(level::RESTORE_CATCH_UP) {
+            Some(_) => {
+                self.needs_reports(state) && !self.precedes_report(reports_of(state, province).reported)
+            }
             None => self.is_recent(state.time()),
         }
     }
@@ -115,10 +117,11 @@ impl LastRestore {
     /// What this restore and recent ones before it have lost, the oldest first. Below rule level 10, clerks
     /// have repeated the work themselves, so those losses are left out.
     pub fn losses(&self, state: &State) -> Vec<Loss> {
-        let activation = state.activation_of(level::CHECKLISTS).filter(|start| start.index < self.begins);
+        let activation =
+            state.activation_of(level::RESTORE_CHECKLISTS).filter(|start| start.index < self.begins);
         let Some(activation) = activation else { return Vec::new() };
         let mut losses = Vec::new();
-        let mut time = activation.at.max(Stamp(self.at.0.saturating_sub(LOSSES_WITHIN_MS)));
+        let mut time = activation.at.max(Stamp(self.at.0.saturating_sub(LOSS_LOOKBACK_MS)));
         // Find the last entry of the cluster that ran at `time`. Its indexes stay below `limit`, which grows
         // as `time` advances.
         while let Some(limit) = time.0.checked_mul(MAX_ENTRIES_PER_MS).filter(|limit| *limit <= self.kept) {
@@ -149,7 +152,7 @@ impl LastRestore {
 
     /// What a province must do. None below rule level 10.
     pub fn checklist(&self, state: &State, province: Province) -> Option<Checklist> {
-        state.activation_of(level::CHECKLISTS)?;
+        state.activation_of(level::RESTORE_CHECKLISTS)?;
         let losses = self.losses(state);
         let withdrawn_at = reports_of(state, province).withdrawn.map(|withdrawal| withdrawal.at);
         let mut programs = Vec::new();
@@ -162,7 +165,7 @@ impl LastRestore {
             if is_own && has_repeated {
                 last_report = last_report.max(Some(report.at));
             }
-            if is_own && name.as_str() != BILLS {
+            if is_own && name.as_str() != BILLS_PROGRAM_NAME {
                 let is_settled =
                     |loss: &&Loss| has_repeated || loss.resumed_at.is_some_and(|at| at <= report.at);
                 let settled_losses = losses.iter().filter(is_settled).count();
@@ -173,8 +176,9 @@ impl LastRestore {
         }
         let institutions = state.institutions_of(province, 0).take_while(|_| !has_bills);
         let open = institutions.filter(|number| state.institutions[*number].wallet_open);
-        let late =
-            open.map(|number| state.institutions.key(number)).filter(|code| self.awaits_sums(state, *code));
+        let late = open
+            .map(|number| state.institutions.key(number))
+            .filter(|code| self.awaits_reconciliation(state, *code));
         let book = state.export(Caller::Province(province), ExportTable::Book);
         let has_agreed =
             book.failed_at.is_none() && last_report.is_some() && book.succeeded_at >= last_report;
@@ -199,17 +203,18 @@ impl LastRestore {
     /// True until an institution's sums agree with the platform's for each lost day, whatever its province
     /// has reported. Only the institution knows what its till has recorded, and the till would refund lost
     /// aid in cash.
-    pub fn awaits_sums(&self, state: &State, institution: Institution) -> bool {
+    pub fn awaits_reconciliation(&self, state: &State, institution: Institution) -> bool {
         let Some(record) = state.institutions.get(institution) else { return false };
         let withdrawn = reports_of(state, record.area.province()).withdrawn;
         let counts = |report: Moment| {
-            self.is_before(Some(report))
+            self.precedes_report(Some(report))
                 && withdrawn.is_none_or(|withdrawn| withdrawn.position < report.position)
         };
-        if !self.needs_reports(state) || own_report(state, institution).is_some_and(counts) {
+        if !self.needs_reports(state) || last_institution_report(state, institution).is_some_and(counts) {
             return false;
         }
-        let sums: Vec<SumsReport> = sums_of(state, institution).filter(|sums| counts(sums.moment)).collect();
+        let sums: Vec<SumsReport> =
+            sums_reports_of(state, institution).filter(|sums| counts(sums.moment)).collect();
         if sums.is_empty() || sums.iter().any(|sums| !sums.agree) {
             return true;
         }
@@ -225,10 +230,10 @@ impl LastRestore {
         (first.0..=last.0).any(|day| sums.iter().all(|sums| sums.day.0 != day))
     }
 
-    /// False below `level::CATCH_UP`, and for a restore that was already old at its activation.
+    /// False below `level::RESTORE_CATCH_UP`, and for a restore that was already old at its activation.
     fn needs_reports(&self, state: &State) -> bool {
         state
-            .activation_of(level::CATCH_UP)
+            .activation_of(level::RESTORE_CATCH_UP)
             .is_some_and(|activation| activation.index < self.begins || self.is_recent(activation.at))
     }
 
@@ -237,7 +242,7 @@ impl LastRestore {
         now <= self.at.max(self.lost_after).plus_ms(DEFAULT_CATCH_UP_MS)
     }
 
-    fn is_before(&self, report: Option<Moment>) -> bool {
+    fn precedes_report(&self, report: Option<Moment>) -> bool {
         report.is_some_and(|report| report.position.index >= self.begins)
     }
 
@@ -249,12 +254,13 @@ impl LastRestore {
         provinces: &[Province],
         institution: Option<Institution>,
     ) -> Stamp {
-        let Some(activation) = state.activation_of(level::CATCH_UP) else { return self.lost_after };
+        let Some(activation) = state.activation_of(level::RESTORE_CATCH_UP) else { return self.lost_after };
         let reports = provinces.iter().map(|province| reports_of(state, *province));
         let own = institution.map(|code| {
-            let agreed = sums_of(state, code).filter(|sums| sums.agree).map(|sums| sums.moment);
-            let earlier =
-                agreed.filter(|report| !self.is_before(Some(*report))).chain(own_report(state, code));
+            let agreed = sums_reports_of(state, code).filter(|sums| sums.agree).map(|sums| sums.moment);
+            let earlier = agreed
+                .filter(|report| !self.precedes_report(Some(*report)))
+                .chain(last_institution_report(state, code));
             earlier.max_by_key(|report| report.position)
         });
         let reports = reports.map(|reports| reports.reported.or(reports.withdrawn)).chain(own);
@@ -265,7 +271,7 @@ impl LastRestore {
         // Find the last payment of the cluster that ran at `time`. Its indexes stay below `limit`, which
         // grows as `time` advances.
         while let Some(limit) = time.0.checked_mul(MAX_ENTRIES_PER_MS).filter(|limit| *limit < self.kept) {
-            match last_payment_until(state, limit) {
+            match last_payment_time_until(state, limit) {
                 last if last > time => time = last,
                 last => return last,
             }
@@ -291,7 +297,8 @@ pub fn may_be_lost(
 ) -> bool {
     let codes = || state.codes_sharing_bills(institution);
     let is_catching_up = restore.zip(state.institutions.get(institution)).is_some_and(|(restore, record)| {
-        restore.is_catching_up(state, record.area.province()) || restore.awaits_sums(state, institution)
+        restore.is_catching_up(state, record.area.province())
+            || restore.awaits_reconciliation(state, institution)
     });
     let is_marked = |code| state.lost_bills.get((code, bill)).is_some();
     // Lost bills come back in files, in which a spreadsheet may have dropped the leading zeros.
@@ -299,7 +306,7 @@ pub fn may_be_lost(
     let is_misnamed =
         |code| short.is_some_and(|short| state.payment_of_bill(Issuer::Institution(code), short).is_some());
     (is_catching_up || codes().any(|code| is_marked(code) || is_misnamed(code)))
-        && !is_known(state, institution, bill)
+        && !is_bill_known(state, institution, bill)
 }
 
 /// The bills that an institution has reported as lost, and of which the ledger still has no record.
@@ -308,7 +315,7 @@ pub fn lost_bills(state: &State, institution: Institution) -> impl Iterator<Item
         state.lost_bills.range(code, (Included((code, Reference::MIN)), Included((code, Reference::MAX))))
     };
     let reported = state.codes_sharing_bills(institution).flat_map(of_code).map(|((_, bill), _)| bill);
-    reported.filter(move |bill| !is_known(state, institution, *bill))
+    reported.filter(move |bill| !is_bill_known(state, institution, *bill))
 }
 
 /// The time at which the institution's province last withdrew its catch-up report. Older files may lack the
@@ -323,25 +330,25 @@ fn reports_of(state: &State, province: Province) -> CatchUp {
 }
 
 /// The last report that an institution has caught up, under any of its codes.
-fn own_report(state: &State, institution: Institution) -> Option<Moment> {
+fn last_institution_report(state: &State, institution: Institution) -> Option<Moment> {
     let reports =
         state.codes_sharing_bills(institution).filter_map(|code| state.institutions.get(code)?.caught_up);
     reports.max_by_key(|report| report.position)
 }
 
-fn sums_of(state: &State, institution: Institution) -> impl Iterator<Item = SumsReport> {
+fn sums_reports_of(state: &State, institution: Institution) -> impl Iterator<Item = SumsReport> {
     state.codes_sharing_bills(institution).filter_map(|code| state.sums_reports.get(code)).flatten()
 }
 
 /// True if the ledger has a payment or a revision of a bill.
-fn is_known(state: &State, institution: Institution, bill: Reference) -> bool {
+fn is_bill_known(state: &State, institution: Institution, bill: Reference) -> bool {
     state.codes_sharing_bills(institution).map(Issuer::Institution).any(|issuer| {
         state.revisions.get((issuer, bill)).is_some() || state.payment_of_bill(issuer, bill).is_some()
     })
 }
 
 /// The time of the last payment up to a log index, or the beginning of 1970 if there is none.
-fn last_payment_until(state: &State, index: u64) -> Stamp {
+fn last_payment_time_until(state: &State, index: u64) -> Stamp {
     let first_later =
         state.payments.range(PaymentId(Position::first_of(index + 1)), PaymentId(Position::MAX)).next();
     let count = first_later

@@ -92,7 +92,7 @@ pub struct FundUsage {
 
 /// The recommended size of a province's prepayment fund.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Recommended {
+pub struct RecommendedFund {
     /// The number of closed months in the average. If there are none, there is no recommendation.
     pub months: u8,
     /// The province's debts to others in those months.
@@ -134,7 +134,7 @@ pub fn lines(state: &State, month: Month, after: Option<(Area, Area)>, limit: us
     if closed_period(state, month).is_none() {
         return Vec::new();
     }
-    let lines = state.lines_of(month, after);
+    let lines = state.clearing_lines_of(month, after);
     let lines = lines.map(|((_, payer, payee), record)| ClearingLine { payer, payee, record });
     lines.take(limit).collect()
 }
@@ -173,7 +173,9 @@ pub fn province_lines(state: &State, month: Month) -> BTreeMap<(Province, Provin
         line.disputed += u32::from(!record.disputes.is_empty());
     };
     if closed_period(state, month).is_some() {
-        state.lines_of(month, None).for_each(|((_, payer, payee), record)| add(payer, payee, &record));
+        state
+            .clearing_lines_of(month, None)
+            .for_each(|((_, payer, payee), record)| add(payer, payee, &record));
     } else {
         for ((payer, payee), amount) in preliminary_lines(state, month) {
             add(payer, payee, &ClearingRecord { amount, ..ClearingRecord::default() });
@@ -215,8 +217,8 @@ pub fn fund_usage(state: &State, month: Month, province: Province) -> FundUsage 
 }
 
 /// The recommended size of a province's prepayment fund, from the average of the last closed months.
-pub fn recommended_fund(state: &State, province: Province) -> Recommended {
-    let mut recommended = Recommended { months: 0, cleared: Sum::ZERO, size: Sum::ZERO };
+pub fn recommended_fund(state: &State, province: Province) -> RecommendedFund {
+    let mut recommended = RecommendedFund { months: 0, cleared: Sum::ZERO, size: Sum::ZERO };
     let Some(ledger) = &state.ledger else { return recommended };
     let policy = policy_at(&state.policies, ledger.now);
     let mut month = ledger.clearing;

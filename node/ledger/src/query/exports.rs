@@ -6,7 +6,8 @@ use crate::state::{ExportRecord, State};
 use alloc::vec::Vec;
 
 /// The kinds of export that are expected every day.
-const DAILY_TABLES: [ExportTable; 3] = [ExportTable::Persons, ExportTable::Institutions, ExportTable::Book];
+const DAILY_EXPORT_TABLES: [ExportTable; 3] =
+    [ExportTable::Persons, ExportTable::Institutions, ExportTable::Book];
 
 /// A daily export that is watched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +29,7 @@ pub struct LastExport {
 /// province with its own book has never exported its persons, that export is awaited from its changeover.
 pub fn last_exports(state: &State) -> Vec<LastExport> {
     let mut exports = Vec::new();
-    for table in DAILY_TABLES {
+    for table in DAILY_EXPORT_TABLES {
         let mut watch = |office, record: ExportRecord, changeover: Option<Stamp>| {
             let awaited_since = record.written_at.or(changeover);
             if awaited_since.is_some() || record.failed_at.is_some() {

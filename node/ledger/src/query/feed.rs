@@ -126,7 +126,7 @@ pub fn times(answers: &[Answer], end: Stamp) -> Vec<Stamp> {
 
 /// The index of the event that says what the caller asked for. The other events are its consequences. They
 /// may concern persons who must not learn of their cause, such as a relative's death.
-pub fn main_event(events: &[Event]) -> usize {
+pub fn main_event_index(events: &[Event]) -> usize {
     let funded = events.iter().position(|event| matches!(event, Event::QuotaFunded { .. }));
     let may_follow =
         |event: &Event| matches!(event, Event::ApplicationLapsed { .. } | Event::CoverageSet { .. });
@@ -146,7 +146,7 @@ pub fn concerned(state: &State, context: EventContext, events: &[Event]) -> Opti
                 | Event::WalletActivated { .. }
                 | Event::RelationAccepted { .. }
         );
-        let mut resolver = Resolver { state, context, follows_move, found: EventAudience::default() };
+        let mut resolver = AudienceResolver { state, context, follows_move, found: EventAudience::default() };
         resolver.add_event(event, all.last())?;
         all.push(resolver.found);
     }
@@ -154,7 +154,7 @@ pub fn concerned(state: &State, context: EventContext, events: &[Event]) -> Opti
 }
 
 /// Finds the parties and the postings of one event.
-struct Resolver<'a> {
+struct AudienceResolver<'a> {
     state: &'a State,
     context: EventContext,
     /// True if the event uses the parties' areas after the transaction, because a binding may have moved
@@ -164,13 +164,13 @@ struct Resolver<'a> {
 }
 
 /// The person and the two areas of a transfer.
-struct Transfer {
+struct TransferParties {
     owner: FeedParty,
     from: Area,
     to: Area,
 }
 
-impl<'a> Resolver<'a> {
+impl<'a> AudienceResolver<'a> {
     /// Adds the parties and the postings of an event. `previous` has those of the event before it.
     fn add_event(&mut self, event: &Event, previous: Option<&EventAudience>) -> Option<()> {
         use PostingKind::{Credited, Debited, Freed, Funded, PaidOut, Received, Sent, Spent};
@@ -225,17 +225,17 @@ impl<'a> Resolver<'a> {
                 let position = self.context.position;
                 let left = self.state.areas_before(self.state.person_before(former, position)?, position);
                 self.add_moved_person(person, &[left.insurance, left.account])?;
-                self.add_former_books(person)?;
+                self.add_former_book_provinces(person)?;
             }
             Event::IdFreed { person, .. } => {
                 self.add_moved_person(person, &[])?;
-                self.add_former_books(person)?;
+                self.add_former_book_provinces(person)?;
             }
             Event::JoinUndone { person, other, .. } => {
                 let after = self.context.position.next();
                 for id in [person, other] {
                     self.add_party(self.state.person_before(id, after)?, PartyRole::Owner, None, after);
-                    self.add_former_books(id)?;
+                    self.add_former_book_provinces(id)?;
                 }
             }
             Event::RetentionEnded { person, amount } => {
@@ -334,9 +334,9 @@ impl<'a> Resolver<'a> {
             Event::Settled { payment, .. } => {
                 let record = self.add_payment(payment)?;
                 // The beneficiary is the first party, and the donor of each leg follows.
-                self.post_in(self.found.parties[0], record.own.area, Spent, record.own.amount);
+                self.post_in_area(self.found.parties[0], record.own.area, Spent, record.own.amount);
                 for (index, leg) in record.legs.iter().enumerate() {
-                    self.post_in(self.found.parties[1 + index], leg.area, Spent, leg.amount);
+                    self.post_in_area(self.found.parties[1 + index], leg.area, Spent, leg.amount);
                 }
             }
             Event::Refunded { refund, payment, .. } | Event::RefundUndone { refund, payment, .. } => {
@@ -365,18 +365,19 @@ impl<'a> Resolver<'a> {
             | Event::TransferCompleted { case }
             | Event::TransferAbandoned { case }
             | Event::TransferOverdue { case, .. } => {
-                self.add_case(case, self.context.position)?;
+                self.add_transfer(case, self.context.position)?;
             }
             Event::TransferSent { case, amount } => {
-                let Transfer { owner, from, .. } = self.add_case(case, self.context.position)?;
-                self.post_in(owner, from, Sent, amount);
+                let TransferParties { owner, from, .. } = self.add_transfer(case, self.context.position)?;
+                self.post_in_area(owner, from, Sent, amount);
             }
             Event::TransferReceived { case, amount } => {
-                let Transfer { owner, to, .. } = self.add_case(case, self.context.position.next())?;
+                let TransferParties { owner, to, .. } =
+                    self.add_transfer(case, self.context.position.next())?;
                 self.post_available(owner, to, Received, amount);
             }
             Event::TransferFailed { case, returned } => {
-                let Transfer { owner, from, .. } = self.add_case(case, self.context.position)?;
+                let TransferParties { owner, from, .. } = self.add_transfer(case, self.context.position)?;
                 self.post_available(owner, from, Received, returned);
             }
 
@@ -407,7 +408,7 @@ impl<'a> Resolver<'a> {
         relation: Option<RelationId>,
         before: Position,
     ) -> FeedParty {
-        let person = self.state.owner_before(person, before);
+        let person = self.state.surviving_record_before(person, before);
         let moment = if self.follows_move { self.context.position.next() } else { before };
         let offices = self.state.areas_before(person, moment);
         let areas = self.state.effective_areas_in(offices, self.context.at.month());
@@ -465,7 +466,7 @@ impl<'a> Resolver<'a> {
 
     /// Adds the provinces with a book of their own that have ever kept an account of a person whose id
     /// changes. Their books still have what was spent, under the former id (rule `outside-book`).
-    fn add_former_books(&mut self, person: Person) -> Option<()> {
+    fn add_former_book_provinces(&mut self, person: Person) -> Option<()> {
         let state = self.state;
         let position = self.context.position;
         let owner = state.person_before(person, position.next())?;
@@ -519,9 +520,11 @@ impl<'a> Resolver<'a> {
             let party = *self.found.parties.get(index)?;
             match part.to {
                 Destination::Quota(area) | Destination::Account(area) if record.undoes.is_some() => {
-                    self.post_in(party, area, PostingKind::Spent, part.amount);
+                    self.post_in_area(party, area, PostingKind::Spent, part.amount);
                 }
-                Destination::Quota(area) => self.post_in(party, area, PostingKind::GivenBack, part.amount),
+                Destination::Quota(area) => {
+                    self.post_in_area(party, area, PostingKind::GivenBack, part.amount)
+                }
                 Destination::Account(area) => {
                     self.post_available(party, area, PostingKind::GivenBack, part.amount);
                 }
@@ -533,18 +536,18 @@ impl<'a> Resolver<'a> {
     }
 
     /// Adds the parties of a transfer, with the person's id and areas as they were before a position.
-    fn add_case(&mut self, case: CaseId, before: Position) -> Option<Transfer> {
+    fn add_transfer(&mut self, case: CaseId, before: Position) -> Option<TransferParties> {
         let record = self.state.cases.get(case)?;
         self.add_areas([record.from, record.to]);
         let owner = self.add_party(record.person, PartyRole::Owner, None, before);
-        Some(Transfer { owner, from: record.from, to: record.to })
+        Some(TransferParties { owner, from: record.from, to: record.to })
     }
 
     fn post(&mut self, party: FeedParty, kind: PostingKind, amount: Fen) {
-        self.post_in(party, party.areas.account, kind, amount);
+        self.post_in_area(party, party.areas.account, kind, amount);
     }
 
-    fn post_in(&mut self, party: FeedParty, area: Area, kind: PostingKind, amount: Fen) {
+    fn post_in_area(&mut self, party: FeedParty, area: Area, kind: PostingKind, amount: Fen) {
         if !amount.is_zero() {
             let FeedParty { person, relation, .. } = party;
             let area = self.state.effective_area_in(area, self.context.at.month());
@@ -555,7 +558,7 @@ impl<'a> Resolver<'a> {
 
     /// Posts money that comes back to an account, and is available there.
     fn post_available(&mut self, party: FeedParty, area: Area, kind: PostingKind, amount: Fen) {
-        self.post_in(party, area, kind, amount);
-        self.post_in(party, area, PostingKind::Freed, amount);
+        self.post_in_area(party, area, kind, amount);
+        self.post_in_area(party, area, PostingKind::Freed, amount);
     }
 }

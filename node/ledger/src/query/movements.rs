@@ -239,7 +239,7 @@ pub fn shares(
 }
 
 /// The row of a change of a debt.
-pub(super) fn of_debt(state: &State, position: Position, change: &DebtChange) -> Vec<Movement> {
+pub(super) fn debt_change_movements(state: &State, position: Position, change: &DebtChange) -> Vec<Movement> {
     let mut collector = MovementCollector { state, position, at: change.at, rows: Vec::new() };
     collector.add_debt(change);
     collector.rows

@@ -240,7 +240,7 @@ pub fn debts(state: &State, reconciler: Reconciler, day: Day) -> Vec<Movement> {
     let changes = state.debt_changes.range(begin..end);
     let own =
         changes.filter(|(_, change)| is_payee(state, reconciler, &state.payments[change.payment], change.at));
-    own.flat_map(|(position, change)| movements::of_debt(state, *position, change)).collect()
+    own.flat_map(|(position, change)| movements::debt_change_movements(state, *position, change)).collect()
 }
 
 /// The first position of a day, and the first one after it. None if nothing was decided on it.
@@ -284,7 +284,7 @@ fn payment_row(state: &State, position: Position, payment: PaymentNo) -> Reconci
         invoice: record.invoice.as_deref().copied(),
         skipped: record.skipped.clone(),
         file: None,
-        insured: insured_of(state, record),
+        insured: premium_beneficiary(state, record),
         standing_aid: standing_aid(state, payment),
     }
 }
@@ -315,12 +315,12 @@ fn refund_row(state: &State, position: Position, record: &RefundRecord) -> Recon
         invoice: payment.invoice.as_deref().map(Invoice::without_sums),
         skipped: None,
         file: original.recovery.as_ref().map(|recovery| recovery.file),
-        insured: insured_of(state, payment),
+        insured: premium_beneficiary(state, payment),
         standing_aid: standing_aid(state, record.payment),
     }
 }
 
-fn insured_of(state: &State, payment: &PaymentRecord) -> Option<Person> {
+fn premium_beneficiary(state: &State, payment: &PaymentRecord) -> Option<Person> {
     matches!(payment.payee, Payee::Premium(..)).then(|| state.current_id(payment.beneficiary))
 }
 

@@ -6,7 +6,7 @@ use crate::rules::delayed_return::end_of_next_month;
 use crate::stamp::Stamp;
 use crate::state::{PersonNo, RecordNo, RelationNo, State};
 
-const MAX_ENDS_EXAMINED: usize = 256;
+const MAX_ENDED_RELATIONS_EXAMINED: usize = 256;
 
 /// The money of a relation. `granted` is the sum of the other amounts (rule `quota-money`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,9 +44,10 @@ pub fn money(state: &State, relation: RelationNo) -> Money {
         if record.direct.is_some() { in_use } else { record.returned.plus(record.limit).max(in_use) };
     let left = granted.saturating_sub(in_use);
 
-    let frozen = still_frozen(state, relation).fold(Sum::ZERO, |sum, (amount, _)| sum.plus(amount)).min(left);
+    let frozen =
+        amounts_still_frozen(state, relation).fold(Sum::ZERO, |sum, (amount, _)| sum.plus(amount)).min(left);
     let frozen_until =
-        still_frozen(state, relation).map(|(_, until)| until).max().filter(|_| frozen != Sum::ZERO);
+        amounts_still_frozen(state, relation).map(|(_, until)| until).max().filter(|_| frozen != Sum::ZERO);
     Money {
         granted,
         paid,
@@ -59,7 +60,7 @@ pub fn money(state: &State, relation: RelationNo) -> Money {
 }
 
 /// The amounts that have left a quota and are not free yet, each with the moment at which it will be.
-fn still_frozen(state: &State, relation: RelationNo) -> impl Iterator<Item = (Fen, Stamp)> {
+fn amounts_still_frozen(state: &State, relation: RelationNo) -> impl Iterator<Item = (Fen, Stamp)> {
     let record = &state.relations[relation];
     let donor = state.owner(record.donor);
     let retentions = state.persons[donor]
@@ -70,7 +71,7 @@ fn still_frozen(state: &State, relation: RelationNo) -> impl Iterator<Item = (Fe
         // This is the sum for all relations of the donor that ended in that month.
         let waiting = *state.returns.get((returns, donor))?;
         // A move returns all of it early, so what waits belongs to those that ended last.
-        let ended = history::ended_as_donor(state, donor, None, MAX_ENDS_EXAMINED);
+        let ended = history::ended_as_donor(state, donor, None, MAX_ENDED_RELATIONS_EXAMINED);
         let ends = ended.into_iter().filter_map(|other| state.relations[other].end.as_deref());
         let later = ends.filter(|other| other.position > end.position && other.at.month() == end.at.month());
         let waiting = later.filter_map(|other| other.delayed).fold(waiting, Fen::saturating_sub);

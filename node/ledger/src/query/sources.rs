@@ -151,22 +151,30 @@ pub fn obstacles(state: &State, payment: PaymentNo) -> Vec<Reason> {
         None => (leg.relation, Obstacle::Rule(Refusal::QuotaUsedUp)),
         Some(_) => (leg.relation, Obstacle::NoQuota),
     });
-    let named = skipped(state, record.skipped.as_deref().unwrap_or_default()).chain(drained);
-    let mut others = other_relations(state, record.beneficiary, state.payments.key(payment).0);
+    let named =
+        skipped_relation_obstacles(state, record.skipped.as_deref().unwrap_or_default()).chain(drained);
+    let mut others = inferred_relation_obstacles(state, record.beneficiary, state.payments.key(payment).0);
     // A premium that a donor pays uses no other quota, so nothing is known about the other quotas.
     if matches!(record.payee, Payee::Premium(..)) && record.legs.len() == 1 {
         others.retain(|(relation, _)| state.relations[*relation].limit.is_zero());
     }
-    one_for_each_donor(state, record.own_skipped, named.chain(others))
+    first_obstacle_per_source(state, record.own_skipped, named.chain(others))
 }
 
 /// Like `obstacles`, for a revision that has moved no money.
 pub(super) fn obstacles_of_revision(state: &State, shortfall: &Shortfall) -> Vec<Reason> {
-    let others = other_relations(state, shortfall.beneficiary, shortfall.position);
-    one_for_each_donor(state, None, skipped(state, &shortfall.skipped).chain(others))
+    let others = inferred_relation_obstacles(state, shortfall.beneficiary, shortfall.position);
+    first_obstacle_per_source(
+        state,
+        None,
+        skipped_relation_obstacles(state, &shortfall.skipped).chain(others),
+    )
 }
 
-fn skipped(state: &State, skipped: &[Skipped]) -> impl Iterator<Item = (RelationNo, Obstacle)> {
+fn skipped_relation_obstacles(
+    state: &State,
+    skipped: &[Skipped],
+) -> impl Iterator<Item = (RelationNo, Obstacle)> {
     skipped
         .iter()
         .filter_map(|entry| Some((state.relations.find(entry.relation)?, Obstacle::Rule(entry.reason))))
@@ -174,7 +182,11 @@ fn skipped(state: &State, skipped: &[Skipped]) -> impl Iterator<Item = (Relation
 
 /// The relations that a beneficiary had at a position, the newest first, with the obstacles that no rule
 /// names.
-fn other_relations(state: &State, beneficiary: PersonNo, position: Position) -> Vec<(RelationNo, Obstacle)> {
+fn inferred_relation_obstacles(
+    state: &State,
+    beneficiary: PersonNo,
+    position: Position,
+) -> Vec<(RelationNo, Obstacle)> {
     let person = state.owner(beneficiary);
     let mut others = ended_as_beneficiary(state, person, None, MAX_RELATIONS_EXAMINED);
     others.extend(&state.persons[person].donors);
@@ -194,7 +206,7 @@ fn other_relations(state: &State, beneficiary: PersonNo, position: Position) -> 
 }
 
 /// Lists the own account, and each donor with the first of her obstacles.
-fn one_for_each_donor(
+fn first_obstacle_per_source(
     state: &State,
     own: Option<Refusal>,
     relatives: impl Iterator<Item = (RelationNo, Obstacle)>,

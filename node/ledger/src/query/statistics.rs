@@ -24,7 +24,7 @@ fn provinces_with_book(state: &State, until: Month) -> Vec<Province> {
     let period = start..until.next().start().min(state.time().plus_ms(1));
     let outside = state.provinces.iter().filter(|(_, record)| {
         let mut moments = record.changeovers().chain([start]).filter(|moment| period.contains(moment));
-        moments.any(|moment| record.keeping_at(moment).outside)
+        moments.any(|moment| record.account_keeping_at(moment).outside)
     });
     outside.map(|(province, _)| *province).collect()
 }
@@ -130,8 +130,8 @@ impl Report {
             premium,
             other,
             residual: total - (institution + pharmacy + premium + other),
-            top_by_count: top(&provinces, |figure| figure.count),
-            top_by_amount: top(&provinces, |figure| figure.fen),
+            top_by_count: top_provinces(&provinces, |figure| figure.count),
+            top_by_amount: top_provinces(&provinces, |figure| figure.fen),
             provinces,
             lacks_direct_aid_of: Vec::new(),
         }
@@ -139,7 +139,7 @@ impl Report {
 }
 
 /// The provinces with the highest values above zero.
-fn top(provinces: &[(Province, ReportLine)], by: impl Fn(Figure) -> i128) -> Vec<Province> {
+fn top_provinces(provinces: &[(Province, ReportLine)], by: impl Fn(Figure) -> i128) -> Vec<Province> {
     let mut ranked: Vec<(i128, Province)> =
         provinces.iter().map(|(province, line)| (by(line.sum), *province)).collect();
     ranked.retain(|(value, _)| *value > 0);

@@ -1,6 +1,6 @@
 //! A transfer to another province is abandoned.
 
-use super::{RuleResult, TransactionType, is_agency, is_person, transfer};
+use super::{RuleResult, TransactionType, caller_is_person, is_agency, transfer};
 use crate::command::Caller;
 use crate::decision::Events;
 use crate::id::CaseId;
@@ -22,7 +22,7 @@ impl TransactionType for AbandonTransfer {
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         transfer::may_handle(state, self.case, |case| {
             let person = state.current_id(case.person);
-            transfer::is_on_either_side(state, caller, case) || is_person(state, caller, person)
+            transfer::is_on_either_side(state, caller, case) || caller_is_person(state, caller, person)
         })
     }
 

@@ -1,7 +1,7 @@
 //! An offer of a quota is accepted.
 
-use super::quota::{RaisedQuota, keeps_expiry, raise};
-use super::{RuleResult, TransactionType, done, ensure, ensure_none, is_agency, offer};
+use super::quota::{RaisedQuota, expires_no_earlier, raise};
+use super::{RuleResult, TransactionType, done, ensure, ensure_no_refusal, is_agency, offer};
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
 use crate::id::OfferId;
@@ -40,7 +40,7 @@ impl TransactionType for AcceptOffer {
         let donor = &state.persons[quota.donor];
         let beneficiary = &state.persons[quota.beneficiary];
         let overflow = quota.why_cannot_add(amount);
-        ensure_none(&[
+        ensure_no_refusal(&[
             donor.why_cannot_act(),
             donor.why_cannot_give(&state.policy),
             state.as_beneficiary(beneficiary).why_cannot_act(),
@@ -55,7 +55,7 @@ impl TransactionType for AcceptOffer {
             Expiry::At(at) => at <= state.now,
         };
         ensure(!is_expired, Refusal::QuotaExpired)?;
-        let is_not_shortened = keeps_expiry(quota.expires, expiry);
+        let is_not_shortened = expires_no_earlier(quota.expires, expiry);
         ensure(!state.policy.quotas_are_final || is_not_shortened, Refusal::QuotaFinal)?;
 
         // From here on the acceptance must succeed.

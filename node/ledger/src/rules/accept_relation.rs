@@ -1,6 +1,6 @@
 //! A proposed relation is accepted.
 
-use super::candidate::Candidate;
+use super::candidate::CandidateParty;
 use super::propose_relation::{activate, check_parties, ensure_donor_capacity};
 use super::release::{self, is_party};
 use super::{RuleResult, TransactionType, acts_for_party, done, ensure, is_agency};
@@ -46,7 +46,7 @@ impl TransactionType for AcceptRelation {
         let donor = state.owner(record.donor);
         let beneficiary = state.owner(record.beneficiary);
         let binds_alone = false;
-        let candidate = |person| Candidate::known(state, person);
+        let candidate = |person| CandidateParty::from_enrolled(state, person);
         check_parties(state, &candidate(donor), &candidate(beneficiary), record.kinship, binds_alone)?;
         let other =
             release::find_relation_between(state, donor, beneficiary).filter(|other| *other != relation);
@@ -54,7 +54,7 @@ impl TransactionType for AcceptRelation {
         ensure(!exists, Refusal::RelationExists)?;
         ensure(
             record.direct.is_none()
-                || state.allows_direct(&state.persons[donor], &state.persons[beneficiary]),
+                || state.allows_direct_aid(&state.persons[donor], &state.persons[beneficiary]),
             Refusal::DirectNotAllowed,
         )?;
         ensure(record.is_pending(state.now), Refusal::RelationNotPending)?;

@@ -53,7 +53,7 @@ pub(super) fn create(
         .provinces
         .get(area.province())
         .expect("the province that keeps an account is registered")
-        .keeping_at(made);
+        .account_keeping_at(made);
     let lapses = made.plus_ms(u64::from(keeping.application_seconds) * 1_000);
     let agency = caller.agency();
     let record =

@@ -2,7 +2,7 @@
 
 use super::hold::{ensure_no_open_hold, release_expired};
 use super::{
-    RuleResult, TransactionType, ensure, ensure_money_may_leave, ensure_none, is_agency, is_insurer_of,
+    RuleResult, TransactionType, ensure, ensure_money_may_leave, ensure_no_refusal, is_agency, is_insurer_of,
     keeps_account_of, release,
 };
 use crate::command::{Caller, Insurance, InsuranceStatus};
@@ -44,11 +44,12 @@ impl TransactionType for ApplyTransfer {
         let from = state.offices(person).account;
         let to = state.resolve_office(person, to);
         let record = &state.persons[person];
-        let moves_account_only = is_left_behind(state, person) && to == state.offices(person).insurance;
+        let moves_account_only =
+            is_account_left_behind(state, person) && to == state.offices(person).insurance;
         let checked =
             if moves_account_only { check_account(record) } else { check_insurance(state, person, to) };
         let expired_holds = ensure_no_open_hold(state, person);
-        ensure_none(&[checked.err(), expired_holds.as_ref().err().copied()])?;
+        ensure_no_refusal(&[checked.err(), expired_holds.as_ref().err().copied()])?;
         let expired_holds = expired_holds?;
         let kept_status = moves_account_only.then_some(record.status);
         ensure_money_may_leave(state, person)?;
@@ -83,7 +84,7 @@ impl TransactionType for ApplyTransfer {
 }
 
 /// True if another area than that of the insurance keeps the account, and can transfer it.
-fn is_left_behind(state: &State, person: PersonNo) -> bool {
+fn is_account_left_behind(state: &State, person: PersonNo) -> bool {
     state.rule_level() >= level::LEFT_ACCOUNTS
         && state.offices(person).account != state.offices(person).insurance
 }
@@ -100,7 +101,7 @@ fn check_account(owner: &PersonRecord) -> RuleResult<()> {
 fn check_insurance(state: &State, person: PersonNo, to: Area) -> RuleResult<()> {
     let record = &state.persons[person];
     let from = state.offices(person).insurance;
-    ensure_none(&[record.why_not_insured(), why_not_transferable(record.status)])?;
+    ensure_no_refusal(&[record.why_not_insured(), why_not_transferable(record.status)])?;
     ensure(!record.retired, Refusal::RetireeStays)?;
     ensure(from != to, Refusal::SameArea)?;
     ensure(from.province() != to.province(), Refusal::SameProvince)?;

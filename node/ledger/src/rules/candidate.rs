@@ -14,7 +14,7 @@ use crate::stamp::Stamp;
 use crate::state::{PersonNo, PersonRecord, State};
 use alloc::borrow::Cow;
 
-pub(super) struct Candidate<'a> {
+pub(super) struct CandidateParty<'a> {
     pub id: Person,
     /// None for a person whom the request enrols or moves, and who therefore will have no other relation.
     pub number: Option<PersonNo>,
@@ -23,11 +23,11 @@ pub(super) struct Candidate<'a> {
     pub enrolment: Option<EnrolPerson>,
 }
 
-impl<'a> Candidate<'a> {
+impl<'a> CandidateParty<'a> {
     /// A person who is enrolled.
-    pub(super) fn known(state: &'a State, person: PersonNo) -> Candidate<'a> {
+    pub(super) fn from_enrolled(state: &'a State, person: PersonNo) -> CandidateParty<'a> {
         let record = Cow::Borrowed(&state.persons[person]);
-        Candidate { id: state.current_id(person), number: Some(person), record, enrolment: None }
+        CandidateParty { id: state.current_id(person), number: Some(person), record, enrolment: None }
     }
 
     /// A person who is enrolled, or can be with the insurance that the caller names.
@@ -36,7 +36,7 @@ impl<'a> Candidate<'a> {
         caller: &Caller,
         id: Person,
         named: Option<Enrolment>,
-    ) -> RuleResult<Candidate<'a>> {
+    ) -> RuleResult<CandidateParty<'a>> {
         let known = state.find_person(id);
         // Only the app may move a person: its data is from the national register, not typed.
         let moves = |person: PersonNo| {
@@ -44,10 +44,10 @@ impl<'a> Candidate<'a> {
                 && matches!(caller, Caller::Person(_))
                 && named.is_some_and(|named| may_replace(state, caller, person, named))
                 && (state.rule_level() < level::BINDINGS_KEEP_RELATIONS || !has_relation(state, person))
-                && release::all_end_at_once(state, person)
+                && release::relations_fit_one_batch(state, person)
         };
         if let Some(person) = known.filter(|person| !moves(*person)) {
-            return Ok(Candidate::known(state, person));
+            return Ok(CandidateParty::from_enrolled(state, person));
         }
 
         let Enrolment { insurance, area } = named.ok_or(Refusal::PersonUnknown)?;
@@ -57,7 +57,7 @@ impl<'a> Candidate<'a> {
         let mut record = PersonRecord { wallet_active: true, ..PersonRecord::new(insurance, area) };
         if let Some(person) = known {
             let present = &state.persons[person];
-            if !enrolment.check(state, caller, person)?.takes_account() {
+            if !enrolment.check(state, caller, person)?.new_area_keeps_account() {
                 record.account = present.account;
             }
             record.wallet_active = present.wallet_active;
@@ -74,7 +74,7 @@ impl<'a> Candidate<'a> {
             record.set_suspensions(suspensions);
         }
         let id = known.map_or(id, |person| state.current_id(person));
-        Ok(Candidate { id, number: None, record: Cow::Owned(record), enrolment: Some(enrolment) })
+        Ok(CandidateParty { id, number: None, record: Cow::Owned(record), enrolment: Some(enrolment) })
     }
 }
 
@@ -95,10 +95,10 @@ pub(super) fn enrol_provisionally(
             known,
             replacement.expect("`Candidate::find` has checked it"),
         ));
-        state.persons[known].change_life(|life| life.provisional = Some(position));
+        state.persons[known].change_optional_details(|life| life.provisional = Some(position));
     } else {
         let mut record = PersonRecord::new(insurance, area);
-        record.change_life(|life| life.provisional = Some(position));
+        record.change_optional_details(|life| life.provisional = Some(position));
         state.add_person(person, record);
         events.push(Event::PersonEnrolled { person, insurance, area });
     }

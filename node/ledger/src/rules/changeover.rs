@@ -10,9 +10,9 @@ use super::release;
 use crate::decision::{Events, ReleaseCause};
 use crate::id::Province;
 use crate::level;
-use crate::limits::RELATIONS_PER_TICK;
+use crate::limits::SWEPT_RELATIONS_PER_TICK;
 use crate::stamp::Stamp;
-use crate::state::{DirectSweep, PersonNo, RelationNo, RelationState, State};
+use crate::state::{DirectAidSweep, PersonNo, RelationNo, RelationState, State};
 use alloc::vec::Vec;
 
 /// True if the date of a changeover has come, and ledger time has not reached it. A tick is then due.
@@ -22,7 +22,7 @@ pub fn changeover_due(state: &State, now: Stamp) -> bool {
 }
 
 /// True if a province may have direct aid left that must end.
-pub(super) fn is_sweep_due(state: &State, now: Stamp) -> bool {
+pub(super) fn is_direct_aid_sweep_due(state: &State, now: Stamp) -> bool {
     unswept_provinces(state, now).next().is_some()
 }
 
@@ -36,10 +36,10 @@ pub(super) fn has_ended(state: &State, relation: RelationNo) -> bool {
 }
 
 /// Examines the next relations, and ends those that a changeover has ended. All provinces share one pass.
-pub(super) fn continue_sweep(state: &mut State, events: &mut Events) {
+pub(super) fn continue_direct_aid_sweep(state: &mut State, events: &mut Events) {
     let provinces: Vec<(Province, u64)> = unswept_provinces(state, state.now).collect();
     let Some(first) = provinces.iter().map(|(_, examined)| *examined as usize).min() else { return };
-    let end = state.relations.len().min(first + RELATIONS_PER_TICK);
+    let end = state.relations.len().min(first + SWEPT_RELATIONS_PER_TICK);
 
     let direct = state.relations.within(first..end).filter(|(.., record)| record.direct.is_some());
     let (relations, donors): (Vec<RelationNo>, Vec<PersonNo>) =
@@ -47,20 +47,20 @@ pub(super) fn continue_sweep(state: &mut State, events: &mut Events) {
     state.persons.prefetch_numbers(&donors);
     for relation in relations {
         if has_ended(state, relation) {
-            release::end_or_close(state, relation, ReleaseCause::Changeover, None, events);
+            release::end_relation_or_proposal(state, relation, ReleaseCause::Changeover, None, events);
         }
     }
 
     let is_done = end == state.relations.len();
     for (province, examined) in provinces {
         let progress =
-            if is_done { DirectSweep::Done } else { DirectSweep::Examined(examined.max(end as u64)) };
+            if is_done { DirectAidSweep::Done } else { DirectAidSweep::Examined(examined.max(end as u64)) };
         state.provinces.get_or_default(province).direct_sweep = Some(progress);
     }
 }
 
 /// Notes that a donor's province has direct aid again, so that its next changeover examines all relations.
-pub(super) fn note_direct_aid(state: &mut State, donor: PersonNo) {
+pub(super) fn reset_direct_aid_sweep(state: &mut State, donor: PersonNo) {
     let province = state.persons[donor].paying_area().province();
     if state.provinces.get(province).is_some_and(|record| record.direct_sweep.is_some()) {
         state.provinces.get_or_default(province).direct_sweep = None;
@@ -73,12 +73,12 @@ fn unswept_provinces(state: &State, now: Stamp) -> impl Iterator<Item = (Provinc
     let is_in_force = state.rule_level() >= level::CHANGEOVER_ENDS_DIRECT_AID;
     let affected = state.provinces.iter().filter(move |(_, record)| {
         is_in_force
-            && record.keeping_at(now).outside
+            && record.account_keeping_at(now).outside
             && record.terms.iter().any(|(_, terms)| terms.direct_aid)
     });
     affected.filter_map(|(province, record)| match record.direct_sweep {
         None => Some((*province, 0)),
-        Some(DirectSweep::Examined(count)) => Some((*province, count)),
-        Some(DirectSweep::Done) => None,
+        Some(DirectAidSweep::Examined(count)) => Some((*province, count)),
+        Some(DirectAidSweep::Done) => None,
     })
 }

@@ -71,7 +71,7 @@ pub(super) fn continue_closing(state: &mut State, events: &mut Events) {
     let month = state.ledger_mut().clearing;
     let Some(mut period) = state.periods.get(month).cloned() else { return };
     if !period.posted {
-        post_obligations(state, month, &mut period);
+        add_obligations_to_lines(state, month, &mut period);
     }
     if period.posted && sum_lines_and_pay_advances(state, month, &mut period, events) {
         finish(state, month, &mut period, events);
@@ -89,7 +89,7 @@ struct NetDebt {
 }
 
 /// Adds the next obligations to their lines.
-fn post_obligations(state: &mut State, month: Month, period: &mut PeriodRecord) {
+fn add_obligations_to_lines(state: &mut State, month: Month, period: &mut PeriodRecord) {
     let (payer, payee) = period.reached.unwrap_or((Area::MIN, Area::MIN));
     let of_month = (month, payer, payee)..(month.next(), Area::MIN, Area::MIN);
     // The range begins with the last pair of the previous step, which is skipped. The limit allows for it.
@@ -142,7 +142,7 @@ fn sum_lines_and_pay_advances(
     events: &mut Events,
 ) -> bool {
     let limit = OBLIGATIONS_PER_STEP + usize::from(period.reached.is_none());
-    let lines = state.lines_of(month, period.reached).take(limit);
+    let lines = state.clearing_lines_of(month, period.reached).take(limit);
     let lines: Vec<_> = lines.map(|((_, payer, payee), line)| (payer, payee, line.amount)).collect();
     let is_last_step = lines.len() < limit;
     // Payers of one province come one after another.
@@ -157,9 +157,9 @@ fn sum_lines_and_pay_advances(
         if payer_province == payee_province {
             continue;
         }
-        let payable = position_of(period, payer_province).payable;
+        let payable = province_totals_mut(period, payer_province).payable;
         *payable = payable.plus_sum(amount);
-        let receivable = position_of(period, payee_province).receivable;
+        let receivable = province_totals_mut(period, payee_province).receivable;
         *receivable = receivable.plus_sum(amount);
 
         if state.funds.get(payer_province).is_none_or(|fund| fund.balance.is_zero()) {
@@ -190,7 +190,7 @@ struct ProvinceTotals<'a> {
 }
 
 /// The position of a province in the month. It is added if the province has none yet.
-fn position_of(period: &mut PeriodRecord, province: Province) -> ProvinceTotals<'_> {
+fn province_totals_mut(period: &mut PeriodRecord, province: Province) -> ProvinceTotals<'_> {
     let index = match period.provinces.binary_search_by_key(&province, |(other, ..)| *other) {
         Ok(index) => index,
         Err(index) => {

@@ -25,12 +25,12 @@ pub struct ConfirmClearing {
 
 impl TransactionType for ConfirmClearing {
     fn permits(&self, caller: &Caller) -> bool {
-        province_on_line(caller, self.payer, self.payee).is_some()
+        caller_province_if_party(caller, self.payer, self.payee).is_some()
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &ConfirmClearing { month, payer, payee, amount } = self;
-        let province = province_on_line(caller, payer, payee).ok_or(Refusal::NotPermitted)?;
+        let province = caller_province_if_party(caller, payer, payee).ok_or(Refusal::NotPermitted)?;
         let record = require_line(state, month, payer, payee)?;
         ensure(amount == record.amount, Refusal::LineDiffers)?;
         let by_payer = payer.province() == province;
@@ -47,7 +47,7 @@ impl TransactionType for ConfirmClearing {
 }
 
 /// The caller's province, if it is on one side of the line.
-pub(super) fn province_on_line(caller: &Caller, payer: Area, payee: Area) -> Option<Province> {
+pub(super) fn caller_province_if_party(caller: &Caller, payer: Area, payee: Area) -> Option<Province> {
     let Caller::Province(province) = *caller else { return None };
     [payer, payee].iter().any(|area| area.province() == province).then_some(province)
 }

@@ -1,6 +1,6 @@
 //! Money that was held is paid.
 
-use super::hold::{Resolved, require_open, resolve};
+use super::hold::{ResolvedHold, require_open, resolve};
 use super::{RuleResult, TransactionType, ensure, invoice, is_payee_blocked, owns_hold_or_payment, pay};
 use crate::command::Caller;
 use crate::decision::Refusal;
@@ -47,7 +47,7 @@ impl TransactionType for ConfirmSpend {
         let home = state.home_area(record.beneficiary);
         let own_area = state.account_area(record.beneficiary);
         let final_state = HoldState::Confirmed(state.payments.next_number());
-        let Resolved { own, legs, cash, paid, released } = resolve(state, hold, amount, final_state);
+        let ResolvedHold { own, legs, cash, paid, released } = resolve(state, hold, amount, final_state);
 
         // A skipped source is named only if the final amount would have needed it.
         let record = &state.holds[hold];

@@ -1,7 +1,8 @@
 //! Money is credited to a personal account (个人账户).
 
 use super::{
-    RuleResult, TransactionType, booking, done, ensure, ensure_none, is_agency, keeps_account_of, transfer,
+    RuleResult, TransactionType, booking, done, ensure, ensure_no_refusal, is_agency, keeps_account_of,
+    transfer,
 };
 use crate::command::Caller;
 use crate::decision::{Event, Refusal};
@@ -52,11 +53,13 @@ pub(super) fn credit(
     ensure(!amount.is_zero(), Refusal::AmountZero)?;
     let person = state.require_person(id)?;
     let account = state.persons[person].account.as_ref().ok_or(Refusal::AccountMissing)?;
-    ensure_none(&[reference.and_then(|reference| booking::why_reference_used(state, person, reference))])?;
+    ensure_no_refusal(&[
+        reference.and_then(|reference| booking::why_reference_used(state, person, reference))
+    ])?;
     ensure(!state.is_externally_held(person), Refusal::AccountOutside)?;
     ensure(!state.lacks_account_keeping(account.area.province()), Refusal::KeepingNotChosen)?;
     let credited = account.credited.checked_add(amount).ok_or(Refusal::AmountOverflow)?;
-    let in_transit = transfer::in_transit(state, person);
+    let in_transit = transfer::case_in_transit(state, person);
 
     // From here on the credit must succeed.
     let account = state.persons[person].account_mut();

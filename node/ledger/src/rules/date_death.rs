@@ -31,7 +31,7 @@ impl TransactionType for DateDeath {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        is_insurer_of(state, caller, self.person) || super::insurer::decides_disputes(state, caller)
+        is_insurer_of(state, caller, self.person) || super::insurer::may_decide_disputed_death(state, caller)
     }
 
     fn level(&self) -> u16 {
@@ -47,7 +47,7 @@ impl TransactionType for DateDeath {
         // From here on it must succeed.
         let record = &mut state.persons[person];
         let before = record.status_before_death();
-        record.change_life(|life| life.death = Some(Death { day, before }));
+        record.change_optional_details(|life| life.death = Some(Death { day, before }));
         done(Event::DeathDated { person: id, day, file })
     }
 }

@@ -1,7 +1,7 @@
 //! Money is taken out of a personal account.
 
 use super::{
-    RuleResult, TransactionType, booking, done, ensure, ensure_none, is_agency, keeps_account_of,
+    RuleResult, TransactionType, booking, done, ensure, ensure_no_refusal, is_agency, keeps_account_of,
     why_suspended,
 };
 use crate::command::{Caller, DebitReason};
@@ -45,12 +45,12 @@ impl TransactionType for DebitAccount {
         let person = state.require_person(person)?;
         ensure(state.persons[person].account.is_some(), Refusal::AccountMissing)?;
         let available = state.persons[person].removable_balance(state.now);
-        ensure_none(&[booking::why_reference_used(state, person, reference)])?;
+        ensure_no_refusal(&[booking::why_reference_used(state, person, reference)])?;
         if reason == DebitReason::Returned && state.rule_level() >= level::RETURN_NEEDS_BOOK {
-            ensure(has_own_book(state, person), Refusal::AccountInside)?;
+            ensure(province_ever_had_book(state, person), Refusal::AccountInside)?;
         }
-        if reason != DebitReason::Returned || !has_own_book(state, person) {
-            ensure_none(&[why_suspended(state, person)])?;
+        if reason != DebitReason::Returned || !province_ever_had_book(state, person) {
+            ensure_no_refusal(&[why_suspended(state, person)])?;
         }
         let amount = amount.unwrap_or(available);
         ensure(!amount.is_zero() && amount <= available, Refusal::BalanceExceeded)?;
@@ -62,7 +62,7 @@ impl TransactionType for DebitAccount {
 
 /// True if the account's province has ever changed over to its own book. Its bridge returns money there even
 /// after going back to the ledger. Below `level::RETURN_NEEDS_BOOK`, a future changeover counts.
-fn has_own_book(state: &State, person: PersonNo) -> bool {
+fn province_ever_had_book(state: &State, person: PersonNo) -> bool {
     let province = state.provinces.get(state.account_area(person).province());
     let counts = |from| from <= state.now || state.rule_level() < level::RETURN_NEEDS_BOOK;
     province.is_some_and(|record| {

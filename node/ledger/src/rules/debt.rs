@@ -51,7 +51,7 @@ pub(super) fn add(state: &mut State, payment: PaymentNo, recovery: RefundNo, fil
     let none = DebtRecord { withdrawn: Fen::ZERO, waived: Fen::ZERO, owed: Fen::ZERO, aid: Fen::ZERO, file };
     let debt = state.debts.get(payment).copied().unwrap_or(none);
     let refund = &state.refunds[recovery];
-    let withdrawn = debt.withdrawn.checked_add(refund.without_cash()).unwrap_or(Fen::MAX);
+    let withdrawn = debt.withdrawn.checked_add(refund.amount_without_cash()).unwrap_or(Fen::MAX);
     let aid = debt.aid.checked_add(refund.aid()).unwrap_or(Fen::MAX);
     store_capped_debt(state, payment, DebtRecord { withdrawn, aid, file, ..debt });
 }
@@ -78,7 +78,7 @@ pub(super) fn refund(state: &mut State, payment: PaymentNo, amount: Fen) -> Fen 
 
 /// Recomputes the debt after a new revision, and moves it from the `former` payment to the `last` one, which
 /// has replaced it.
-pub(super) fn revise(state: &mut State, former: PaymentNo, last: PaymentNo) {
+pub(super) fn update_after_revision(state: &mut State, former: PaymentNo, last: PaymentNo) {
     let Some(debt) = state.debts.get(former).copied() else { return };
     state.debts.remove(former);
     store_capped_debt(state, last, DebtRecord { waived: Fen::ZERO, ..debt });

@@ -31,7 +31,7 @@ pub(super) fn return_delayed(state: &mut State, returns: Stamp, donor: PersonNo,
 }
 
 /// Returns all delayed money of a donor now, because the insurance ends, moves or changes.
-pub(super) fn return_all_delayed(state: &mut State, donor: PersonNo, events: &mut Events) {
+pub(super) fn return_all_delayed_money(state: &mut State, donor: PersonNo, events: &mut Events) {
     // There are two return times, or a few more after ledger time was set back.
     let mut from = Stamp(0);
     loop {
@@ -44,7 +44,7 @@ pub(super) fn return_all_delayed(state: &mut State, donor: PersonNo, events: &mu
 
 /// The delayed returns that are due after the end of the next month. They exist only after ledger time was
 /// set back.
-pub(super) fn returns_beyond_delay(state: &State, now: Stamp) -> impl Iterator<Item = (Stamp, PersonNo)> {
+pub(super) fn returns_to_reschedule(state: &State, now: Stamp) -> impl Iterator<Item = (Stamp, PersonNo)> {
     let latest = end_of_next_month(now.month());
     state.returns.range((latest.plus_ms(1), RecordNo::MIN)..).map(|(key, _)| *key)
 }

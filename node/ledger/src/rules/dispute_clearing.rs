@@ -1,6 +1,6 @@
 //! A province disputes a line of a closed month.
 
-use super::confirm_clearing::{province_on_line, require_line};
+use super::confirm_clearing::{caller_province_if_party, require_line};
 use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, DisputeReason};
 use crate::decision::{Event, Refusal};
@@ -28,7 +28,7 @@ pub struct DisputeClearing {
 
 impl TransactionType for DisputeClearing {
     fn permits(&self, caller: &Caller) -> bool {
-        province_on_line(caller, self.payer, self.payee).is_some()
+        caller_province_if_party(caller, self.payer, self.payee).is_some()
     }
 
     fn level(&self) -> u16 {
@@ -37,7 +37,7 @@ impl TransactionType for DisputeClearing {
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
         let &DisputeClearing { month, payer, payee, reason, file } = self;
-        let province = province_on_line(caller, payer, payee).ok_or(Refusal::NotPermitted)?;
+        let province = caller_province_if_party(caller, payer, payee).ok_or(Refusal::NotPermitted)?;
         ensure(
             require_line(state, month, payer, payee)?.disputes.len() < MAX_DISPUTES,
             Refusal::DisputesFull,

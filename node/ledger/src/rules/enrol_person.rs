@@ -1,7 +1,7 @@
 //! A person is enrolled (参保), or changes to another insurance.
 
 use super::hold::{ensure_no_open_hold, release_expired};
-use super::insurer::{self, Claimant};
+use super::insurer::{self, EnrollerRole};
 use super::{
     RuleResult, TransactionType, booking, coverage, done, ensure, insures, insures_area_or_pool, release,
     retention,
@@ -66,7 +66,7 @@ fn may_keep_account_elsewhere(state: &State, current: &PersonRecord, areas: Area
 }
 
 /// The effects of enrolling a known person.
-struct Effects {
+struct ReenrolmentEffects {
     ends_relations: bool,
     /// True if the account has money that may not follow the person.
     leaves_money: bool,
@@ -75,14 +75,14 @@ struct Effects {
 }
 
 /// The replacement of an insurance that has passed all checks.
-pub(super) struct Replacement {
-    effects: Effects,
+pub(super) struct InsuranceReplacement {
+    effects: ReenrolmentEffects,
     expired_holds: Vec<HoldNo>,
 }
 
-impl Replacement {
+impl InsuranceReplacement {
     /// True if the new area will keep the account.
-    pub(super) fn takes_account(&self) -> bool {
+    pub(super) fn new_area_keeps_account(&self) -> bool {
         self.effects.takes_account
     }
 }
@@ -105,7 +105,12 @@ impl EnrolPerson {
     }
 
     /// Checks that the caller can replace the insurance of a known person by this one.
-    pub(super) fn check(&self, state: &State, caller: &Caller, number: PersonNo) -> RuleResult<Replacement> {
+    pub(super) fn check(
+        &self,
+        state: &State,
+        caller: &Caller,
+        number: PersonNo,
+    ) -> RuleResult<InsuranceReplacement> {
         let record = &state.persons[number];
         let areas = state.offices(number);
         ensure(record.status != InsuranceStatus::Deceased, Refusal::PersonDeceased)?;
@@ -119,12 +124,15 @@ impl EnrolPerson {
                 Enrolment { insurance: self.insurance, area: self.area },
             )
         } else {
-            !self.is_barred_by(record, areas)
+            !self.is_barred_by_insurance(record, areas)
         };
         ensure(may_replace, Refusal::PersonEnrolled)?;
         let expired_holds = ensure_no_open_hold(state, number)?;
         let corrects = state.rule_level() < level::INSURANCE_ORDER
-            || matches!(Claimant::of(state, caller, number), Claimant::Insurer | Claimant::Nation);
+            || matches!(
+                EnrollerRole::of(state, caller, number),
+                EnrollerRole::Insurer | EnrollerRole::Nation
+            );
         let mut effects = if record.is_provisional() && corrects {
             self.effects_of_correction(state, caller, number, areas)
         } else {
@@ -132,7 +140,8 @@ impl EnrolPerson {
         };
         // The money of an externally held account stays in the province's book (rules `person-enrolment` and
         // `outside-leaving`).
-        let may_leave_money = || state.is_externally_held(number) && release::all_end_at_once(state, number);
+        let may_leave_money =
+            || state.is_externally_held(number) && release::relations_fit_one_batch(state, number);
         if effects.leaves_money && !may_leave_money() {
             ensure(may_keep_account_elsewhere(state, record, areas), Refusal::TransferNeeded)?;
             effects.leaves_money = false;
@@ -141,15 +150,20 @@ impl EnrolPerson {
         if effects.leaves_money {
             retention::ensure_none_retained(state, number)?;
         }
-        Ok(Replacement { effects, expired_holds })
+        Ok(InsuranceReplacement { effects, expired_holds })
     }
 
     /// Replaces the insurance. Relations end with the old one, before the new one begins. The wallet and a
     /// suspension stay.
-    pub(super) fn replace(&self, state: &mut State, number: PersonNo, replacement: Replacement) -> Events {
+    pub(super) fn replace(
+        &self,
+        state: &mut State,
+        number: PersonNo,
+        replacement: InsuranceReplacement,
+    ) -> Events {
         let &EnrolPerson { person, insurance, area, retired } = self;
-        let Replacement { effects, expired_holds } = replacement;
-        let Effects { ends_relations, leaves_money, takes_account } = effects;
+        let InsuranceReplacement { effects, expired_holds } = replacement;
+        let ReenrolmentEffects { ends_relations, leaves_money, takes_account } = effects;
         let previous_areas = state.persons[number].areas();
         let mut events = release_expired(state, expired_holds);
         if ends_relations {
@@ -171,7 +185,7 @@ impl EnrolPerson {
         // payout (rule `account-payout`).
         record.failed_transfer = None;
         record.retired = retired;
-        record.change_life(|life| life.termination = None);
+        record.change_optional_details(|life| life.termination = None);
         if insurance == Insurance::Employee {
             record.account.get_or_insert_with(|| Account::empty(area));
         }
@@ -180,20 +194,20 @@ impl EnrolPerson {
         }
         state.record_move(number, previous_areas);
         events.push(Event::PersonEnrolled { person, insurance, area });
-        events.extend(coverage::end_after_move(state, number, previous_areas.account));
+        events.extend(coverage::clear_uncovered_after_move(state, number, previous_areas.account));
         events
     }
 
     /// The effects of replacing a confirmed (not provisional) insurance.
-    fn effects_of_change(&self, state: &State, current: &PersonRecord, areas: Areas) -> Effects {
+    fn effects_of_change(&self, state: &State, current: &PersonRecord, areas: Areas) -> ReenrolmentEffects {
         let kind_ends_relations = match (current.insurance, self.insurance) {
             (Insurance::Employee, Insurance::Resident) => true,
             (Insurance::Resident, Insurance::Employee) => state.policy.change_releases,
             (Insurance::Employee, Insurance::Employee) | (Insurance::Resident, Insurance::Resident) => false,
         };
-        Effects {
+        ReenrolmentEffects {
             ends_relations: areas.insurance != self.area || kind_ends_relations,
-            leaves_money: self.leaves_money(current, areas),
+            leaves_money: self.would_strand_money(current, areas),
             takes_account: self.insurance == Insurance::Employee,
         }
     }
@@ -206,21 +220,21 @@ impl EnrolPerson {
         caller: &Caller,
         person: PersonNo,
         areas: Areas,
-    ) -> Effects {
+    ) -> ReenrolmentEffects {
         let province = self.area.province();
         let has_money = state.persons[person].account.is_some_and(|account| !account.is_empty());
         let cannot_give = self.insurance == Insurance::Resident && release::is_donor(state, person);
         // After a join, the account may be one that another insurance has left behind.
         let takes_account = self.insurance == Insurance::Employee || areas.account == areas.insurance;
-        let may_follow =
-            areas.account.province() == province && super::keeper::may_give(state, caller, person);
+        let may_follow = areas.account.province() == province
+            && super::keeper::may_give_from_account(state, caller, person);
         let leaves_money = takes_account && has_money && !may_follow;
         let ends_relations = areas.insurance.province() != province || cannot_give || leaves_money;
-        Effects { ends_relations, leaves_money, takes_account }
+        ReenrolmentEffects { ends_relations, leaves_money, takes_account }
     }
 
     /// True if the current insurance prevents this one below `level::INSURER_TABLE` (rule `earlier-insurer`).
-    fn is_barred_by(&self, current: &PersonRecord, areas: Areas) -> bool {
+    fn is_barred_by_insurance(&self, current: &PersonRecord, areas: Areas) -> bool {
         if current.is_provisional() || current.status == InsuranceStatus::Terminated {
             return false;
         }
@@ -233,7 +247,7 @@ impl EnrolPerson {
     /// True if this enrolment would strand money in another area. An employee's account (310) belongs in the
     /// area of the insurance. A person who changes to resident insurance (390) elsewhere may leave the
     /// account behind, once the old insurance is terminated.
-    fn leaves_money(&self, current: &PersonRecord, areas: Areas) -> bool {
+    fn would_strand_money(&self, current: &PersonRecord, areas: Areas) -> bool {
         if current.account.is_none_or(|account| account.is_empty()) || areas.account == self.area {
             return false;
         }

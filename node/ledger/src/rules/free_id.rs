@@ -6,7 +6,7 @@ use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
 use crate::id::{FileNumber, Person};
 use crate::level;
-use crate::limits::MAX_IDS;
+use crate::limits::MAX_ID_CHANGES;
 use crate::state::{LostId, State};
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +40,7 @@ impl TransactionType for FreeId {
         let current = state.current_id(state.require_person(id)?);
         let new_id = new_id.unwrap_or(current);
         let holders = state.aliases.get(id).and_then(|alias| alias.holders.as_ref());
-        ensure(holders.is_none_or(|holders| holders.len() < MAX_IDS), Refusal::IdsFull)?;
+        ensure(holders.is_none_or(|holders| holders.len() < MAX_ID_CHANGES), Refusal::IdsFull)?;
         ensure(new_id != id, Refusal::IdInUse)?;
 
         // The replacement may refuse, but only before its first change.

@@ -2,7 +2,7 @@
 
 use super::fund_quota::fund;
 use super::set_quota::Raise;
-use super::{RuleResult, TransactionType, application, booking, ensure_none, is_agency};
+use super::{RuleResult, TransactionType, application, booking, ensure_no_refusal, is_agency};
 use crate::command::{Caller, Expiry};
 use crate::decision::Refusal;
 use crate::id::{ApplicationId, Reference};
@@ -40,7 +40,7 @@ impl TransactionType for FundApplication {
         let ApplicationRecord { relation, amount, expiry, .. } = *record;
         let raise = Raise { relation, amount, expiry };
         let is_expired = matches!(expiry, Expiry::At(at) if at <= state.now);
-        ensure_none(&[
+        ensure_no_refusal(&[
             booking::why_not_fundable(state, state.relations[relation].donor, amount, reference),
             (!record.is_open(state.now)).then_some(Refusal::ApplicationNotOpen),
             raise.check(state).err(),

@@ -2,7 +2,8 @@
 
 use super::set_quota::{Raise, why_closed_now};
 use super::{
-    RuleResult, TransactionType, booking, ensure, ensure_none, import_quota, is_agency, keeps_donor_account,
+    RuleResult, TransactionType, booking, ensure, ensure_no_refusal, import_quota, is_agency,
+    keeps_donor_account,
 };
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
@@ -53,9 +54,9 @@ impl TransactionType for FundQuota {
         let not_fundable =
             booking::why_not_fundable(state, state.relations[relation].donor, amount, reference);
         if imported {
-            ensure_none(&[not_fundable, import_quota::check(state, relation, amount).err()])?;
+            ensure_no_refusal(&[not_fundable, import_quota::check(state, relation, amount).err()])?;
         } else {
-            ensure_none(&[not_fundable, raise.check(state).err(), why_closed_now(state)])?;
+            ensure_no_refusal(&[not_fundable, raise.check(state).err(), why_closed_now(state)])?;
         }
 
         // From here on the funding must succeed.

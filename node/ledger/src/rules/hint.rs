@@ -3,7 +3,7 @@
 //!
 //! This file defines no transaction type. It runs after a transaction of any type was refused.
 
-use super::candidate::Candidate;
+use super::candidate::CandidateParty;
 use super::{
     AcceptOffer, AuthoriseSpend, BookCredit, Call, ClosePeriod, ConfirmClearing, ConfirmSpend, DebitAccount,
     FundApplication, FundPrepayment, FundQuota, ImportQuota, ImportRelation, PayClearing, PayPremium, Payout,
@@ -15,7 +15,7 @@ use crate::command::{Caller, PayoutReason, Tariff};
 use crate::decision::{Hint, Refusal, UnknownParty};
 use crate::id::{Position, RelationId};
 use crate::level;
-use crate::limits::MAX_FROZEN_RELATIONS;
+use crate::limits::MAX_RELATIONS_FOR_HINT;
 use crate::money::{Fen, Sum};
 use crate::stamp::Stamp;
 use crate::state::{PersonNo, RecordNo, RelationRecord, State};
@@ -28,19 +28,19 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         (
             Refusal::BalanceExceeded | Refusal::BelowFloor | Refusal::RaiseTooLarge,
             Call::SetQuota(SetQuota { relation, .. }),
-        ) => Some(Hint::AtMost(largest_raise(state, *relation)?)),
+        ) => Some(Hint::AtMost(max_quota_raise(state, *relation)?)),
         (Refusal::BalanceExceeded, Call::ImportQuota(ImportQuota { relation, .. })) => {
             let donor = &state.persons[state.relations.get(*relation)?.donor];
             Some(Hint::AtMost(donor.spendable_balance(state.now)))
         }
         (Refusal::RaiseTooLarge, Call::FundQuota(FundQuota { relation, .. })) => {
-            Some(Hint::AtMost(largest_raise(state, *relation)?))
+            Some(Hint::AtMost(max_quota_raise(state, *relation)?))
         }
         (Refusal::BalanceExceeded, Call::DebitAccount(DebitAccount { person, .. })) => {
-            frozen_hint(state, state.find_person(*person)?)
+            frozen_money_hint(state, state.find_person(*person)?)
         }
         (Refusal::MoneyRetained, _) => {
-            retention::last_end(state, retaining_person(state, caller, call)?).map(Hint::From)
+            retention::retained_until(state, owner_of_retained_money(state, caller, call)?).map(Hint::From)
         }
         (Refusal::ReferenceUsed, _) => used_reference_hint(state, call),
         (Refusal::ClosedHours, Call::SetQuota(_) | Call::FundQuota(_)) => {
@@ -55,10 +55,10 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
             Call::SetQuota(SetQuota { relation, .. })
             | Call::ImportQuota(ImportQuota { relation, .. })
             | Call::FundQuota(FundQuota { relation, .. }),
-        ) => Some(Hint::From(next_opening(state, state.relations.get(*relation)?)?)),
+        ) => Some(Hint::From(next_cross_province_opening(state, state.relations.get(*relation)?)?)),
         (Refusal::AreaClosed, Call::AcceptOffer(AcceptOffer { offer, .. })) => {
             let relation = state.offers.get(*offer)?.relation;
-            Some(Hint::From(next_opening(state, &state.relations[relation])?))
+            Some(Hint::From(next_cross_province_opening(state, &state.relations[relation])?))
         }
         (Refusal::QuotaExceeded, Call::ReduceQuota(ReduceQuota { relation, .. })) => {
             Some(Hint::AtMost(state.relations.get(*relation)?.unused))
@@ -153,7 +153,7 @@ pub(crate) fn hint(state: &State, caller: &Caller, call: &Call, refusal: Refusal
         (Refusal::RecallDiffers, Call::ConfirmRecall(request)) => Some(Hint::Exactly(
             state.lines.get((request.month, request.payer, request.payee))?.recall?.amount,
         )),
-        (Refusal::CorrectionTooLarge, _) => Some(Hint::AtMost(largest_correction(state, call)?)),
+        (Refusal::CorrectionTooLarge, _) => Some(Hint::AtMost(max_correction_amount(state, call)?)),
         (Refusal::PeriodNotOver, Call::ClosePeriod(ClosePeriod { month })) => {
             Some(Hint::From(month.next().start()))
         }
@@ -181,13 +181,13 @@ fn unknown_party(state: &State, call: &Call) -> Option<UnknownParty> {
 }
 
 /// The person whose retained money has caused a `MoneyRetained` refusal.
-fn retaining_person(state: &State, caller: &Caller, call: &Call) -> Option<PersonNo> {
+fn owner_of_retained_money(state: &State, caller: &Caller, call: &Call) -> Option<PersonNo> {
     match call {
         Call::SendTransfer(transfer) => Some(state.cases.get(transfer.case)?.person),
         Call::EnrolPerson(enrolment) => state.find_person(enrolment.person),
         Call::ProposeRelation(proposal) => {
             let waits_for_donor =
-                Candidate::find(state, caller, proposal.donor, proposal.donor_enrolment).is_err();
+                CandidateParty::find(state, caller, proposal.donor, proposal.donor_enrolment).is_err();
             state.find_person(if waits_for_donor { proposal.donor } else { proposal.beneficiary })
         }
         Call::ReduceQuota(ReduceQuota { relation, .. })
@@ -215,7 +215,7 @@ fn used_reference_hint(state: &State, call: &Call) -> Option<Hint> {
     Some(Hint::Earlier(vec![booking::find_by_reference(state, person, reference)?]))
 }
 
-fn largest_correction(state: &State, call: &Call) -> Option<Fen> {
+fn max_correction_amount(state: &State, call: &Call) -> Option<Fen> {
     Some(match call {
         Call::ReturnPayout(request) => state.persons[state.find_person(request.person)?].account?.paid_out,
         Call::RecallImport(request) => {
@@ -239,9 +239,9 @@ fn shortfall_hint(state: &State, bill: &pay::Charge) -> Option<Hint> {
 }
 
 /// The money of an account that is available, and the relations for which more is frozen.
-fn frozen_hint(state: &State, donor: PersonNo) -> Option<Hint> {
+fn frozen_money_hint(state: &State, donor: PersonNo) -> Option<Hint> {
     let given = state.relations_by_donor.range((donor, RecordNo::MIN)..=(donor, RecordNo::MAX));
-    let holding = given.map(|(_, relation)| relation).take(MAX_FROZEN_RELATIONS).filter(|relation| {
+    let holding = given.map(|(_, relation)| relation).take(MAX_RELATIONS_FOR_HINT).filter(|relation| {
         let record = &state.relations[*relation];
         !record.unused.is_zero() || !record.held.is_zero() || !record.offers.is_empty()
     });
@@ -249,13 +249,13 @@ fn frozen_hint(state: &State, donor: PersonNo) -> Option<Hint> {
     Some(Hint::Frozen(state.persons[donor].removable_balance(state.now), holding))
 }
 
-fn largest_raise(state: &State, relation: RelationId) -> Option<Fen> {
+fn max_quota_raise(state: &State, relation: RelationId) -> Option<Fen> {
     let donor = &state.persons[state.relations.get(relation)?.donor];
     let account = donor.account?;
     let floor = state.area_terms(account.area).floor;
     let terms = state.province_terms(donor.area.province());
     let policy_max = terms.raise_max.unwrap_or(state.policy.raise_max);
-    if state.holds_externally(account.area, state.now) {
+    if state.is_area_externally_held(account.area, state.now) {
         return Some(policy_max); // the balance is not known here
     }
     let free = donor.spendable_balance(state.now).checked_sub(floor).unwrap_or(Fen::ZERO);
@@ -264,7 +264,7 @@ fn largest_raise(state: &State, relation: RelationId) -> Option<Fen> {
 
 /// The first moment at which the areas of donor and beneficiary are open for cross-province aid, as
 /// far as it is known.
-fn next_opening(state: &State, relation: &RelationRecord) -> Option<Stamp> {
+fn next_cross_province_opening(state: &State, relation: &RelationRecord) -> Option<Stamp> {
     let area = |person: PersonNo| state.areas.get(state.home_area(person));
     let donor_area = area(relation.donor)?;
     let beneficiary_area = area(relation.beneficiary)?;

@@ -56,7 +56,7 @@ pub(super) fn release_expired(state: &mut State, expired_holds: Vec<HoldNo>) -> 
 }
 
 /// The parts of a hold that has ended.
-pub(super) struct Resolved {
+pub(super) struct ResolvedHold {
     /// The part that the own account paid.
     pub own: Fen,
     /// The parts that donors paid.
@@ -71,7 +71,7 @@ pub(super) struct Resolved {
 
 /// Pays `amount` from the first parts of a hold, in the order of deduction, and releases the rest. Released
 /// money returns to the quota if it can take it, and otherwise to the donor's account (rule `hold-release`).
-pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state: HoldState) -> Resolved {
+pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state: HoldState) -> ResolvedHold {
     let record = state.holds[hold].clone();
     let mut remaining = amount;
     let mut own = Fen::ZERO;
@@ -100,7 +100,7 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state:
     if !record.own_first {
         own = pay::take(&mut remaining, record.own);
     }
-    let own_freed = less(record.own, own);
+    let own_freed = subtract_part(record.own, own);
     let beneficiary = &mut state.persons[record.beneficiary];
     beneficiary.decrement_open_holds();
     if !record.own.is_zero() {
@@ -109,7 +109,7 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state:
         account.release_held(own_freed);
     }
 
-    let freed = less(record.amount, amount);
+    let freed = subtract_part(record.amount, amount);
     let id = state.holds.key(hold);
     let released = if freed.is_zero() {
         None
@@ -118,7 +118,7 @@ pub(super) fn resolve(state: &mut State, hold: HoldNo, amount: Fen, final_state:
     };
     state.holds_by_expiry.remove((record.expires, hold));
     state.holds[hold].state = final_state;
-    Resolved { own, legs, cash: remaining, paid, released }
+    ResolvedHold { own, legs, cash: remaining, paid, released }
 }
 
 /// A leg of a hold that has ended.
@@ -135,7 +135,7 @@ struct ResolvedLeg {
 
 /// Pays `amount` of a held leg, and releases the rest of it.
 fn resolve_leg(state: &mut State, hold: &HoldRecord, leg: &HeldLeg, amount: Fen) -> ResolvedLeg {
-    let freed = less(leg.amount, amount);
+    let freed = subtract_part(leg.amount, amount);
     let donor = state.relations[leg.relation].donor;
     let to_quota = state.accepts_refunds(leg.relation);
 
@@ -163,6 +163,6 @@ fn resolve_leg(state: &mut State, hold: &HoldRecord, leg: &HeldLeg, amount: Fen)
     ResolvedLeg { area, unused, freed, to_quota }
 }
 
-fn less(total: Fen, part: Fen) -> Fen {
+fn subtract_part(total: Fen, part: Fen) -> Fen {
     total.checked_sub(part).expect("a part never exceeds its total")
 }

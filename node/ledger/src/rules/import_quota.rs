@@ -2,7 +2,8 @@
 
 use super::quota::{RaisedQuota, raise};
 use super::{
-    RuleResult, TransactionType, done, ensure, ensure_none, is_agency, keeps_donor_account, why_suspended,
+    RuleResult, TransactionType, done, ensure, ensure_no_refusal, is_agency, keeps_donor_account,
+    why_suspended,
 };
 use crate::command::{Caller, Expiry};
 use crate::decision::{Event, Refusal};
@@ -38,7 +39,7 @@ impl TransactionType for ImportQuota {
         let relation = state.require_relation(id)?;
         let donor = state.relations[relation].donor;
         let outside = state.is_externally_held(donor).then_some(Refusal::AccountOutside);
-        ensure_none(&[outside, check(state, relation, amount).err()])?;
+        ensure_no_refusal(&[outside, check(state, relation, amount).err()])?;
         ensure(amount <= state.persons[donor].spendable_balance(state.now), Refusal::BalanceExceeded)?;
 
         // From here on the import must succeed.
@@ -51,7 +52,7 @@ pub(super) fn check(state: &State, relation: RelationNo, amount: Fen) -> RuleRes
     let record = &state.relations[relation];
     let donor = &state.persons[record.donor];
     let beneficiary = &state.persons[record.beneficiary];
-    ensure_none(&[
+    ensure_no_refusal(&[
         donor.why_not_insured(),
         state.as_beneficiary(beneficiary).why_not_insured(),
         record.why_cannot_add(amount),

@@ -1,9 +1,9 @@
 //! A relation that exists in the books of a province is imported.
 
-use super::candidate::Candidate;
+use super::candidate::CandidateParty;
 use super::propose_relation::{Parties, activate, check_kinship, open_wallet};
 use super::{
-    ProposeRelation, RuleResult, TransactionType, ensure, ensure_none, is_agency, is_insurer_of,
+    ProposeRelation, RuleResult, TransactionType, ensure, ensure_no_refusal, is_agency, is_insurer_of,
     why_suspended,
 };
 use crate::command::{Caller, DirectLimits, Kinship};
@@ -57,13 +57,16 @@ impl TransactionType for ImportRelation {
         ensure(since <= state.now.day(), Refusal::DateInFuture)?;
         let donor = state.require_person(donor)?;
         let beneficiary = state.require_person(beneficiary)?;
-        ensure_none(&[
+        ensure_no_refusal(&[
             state.persons[donor].why_not_insured(),
             state.as_beneficiary(&state.persons[beneficiary]).why_not_insured(),
         ])?;
         let is_own = state.suspensions(&state.persons[beneficiary]).person.is_some();
-        ensure_none(&[why_suspended(state, donor), why_suspended(state, beneficiary).filter(|_| is_own)])?;
-        let candidate = |person| Candidate::known(state, person);
+        ensure_no_refusal(&[
+            why_suspended(state, donor),
+            why_suspended(state, beneficiary).filter(|_| is_own),
+        ])?;
+        let candidate = |person| CandidateParty::from_enrolled(state, person);
         check_kinship(state, &candidate(donor), &candidate(beneficiary), kinship)?;
         proposal.check_can_add(state, &candidate(donor), &candidate(beneficiary))?;
 

@@ -41,7 +41,7 @@ impl Rank {
 
 /// The facts about a person's current insurance that its ranking depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Present {
+pub struct CurrentInsurance {
     /// Its kind.
     pub insurance: Insurance,
     /// Its status.
@@ -52,26 +52,26 @@ pub struct Present {
     pub bridges_gap: bool,
 }
 
-impl Present {
+impl CurrentInsurance {
     /// A person's current insurance in the ledger.
-    pub fn of(state: &State, person: PersonNo) -> Present {
+    pub fn of(state: &State, person: PersonNo) -> CurrentInsurance {
         let PersonRecord { insurance, status, .. } = state.persons[person];
         let is_donor = release::is_donor(state, person);
         let bridges_gap = match state.rule_level() {
             level::GAPS_KEEP_RELATIONS.. => gap_end(state, person).is_some(),
             _ => is_donor,
         };
-        Present { insurance, status, is_donor, bridges_gap }
+        CurrentInsurance { insurance, status, is_donor, bridges_gap }
     }
 
     /// True for an employee whose insurance is stopped or in arrears.
-    pub fn is_in_gap(self) -> bool {
-        self.insurance == Insurance::Employee && is_gap(self.status)
+    pub fn is_in_job_gap(self) -> bool {
+        self.insurance == Insurance::Employee && is_job_gap_status(self.status)
     }
 
     /// True if the employee keeps the insurance between jobs (rule `person-between-jobs`).
     pub fn is_between_jobs(self) -> bool {
-        self.bridges_gap && self.is_in_gap()
+        self.bridges_gap && self.is_in_job_gap()
     }
 
     /// Compares the rank of an insurance in another area with this one. `Greater` means that the other
@@ -88,7 +88,7 @@ impl Present {
     }
 }
 
-fn is_gap(status: InsuranceStatus) -> bool {
+fn is_job_gap_status(status: InsuranceStatus) -> bool {
     matches!(status, InsuranceStatus::Stopped | InsuranceStatus::Arrears)
 }
 
@@ -103,7 +103,9 @@ pub fn gap_end(state: &State, person: PersonNo) -> Option<Stamp> {
     let activation = state.activation_of(level::GAPS_KEEP_RELATIONS)?;
     let since = match (record.status, record.life().gap_since) {
         (InsuranceStatus::Normal, _) => state.time(),
-        (status, since) => since.unwrap_or(if is_gap(status) { activation.at } else { state.time() }),
+        (status, since) => {
+            since.unwrap_or(if is_job_gap_status(status) { activation.at } else { state.time() })
+        }
     };
     let end = since.plus_months(GAP_MONTHS);
     (record.insurance == Insurance::Employee && state.time() < end && has_relation(state, person))
@@ -111,20 +113,21 @@ pub fn gap_end(state: &State, person: PersonNo) -> Option<Stamp> {
 }
 
 /// Records when a gap between jobs begins. Call it before setting `status`.
-pub(super) fn record_gap_start(state: &mut State, person: PersonNo, status: InsuranceStatus) {
+pub(super) fn record_job_gap_start(state: &mut State, person: PersonNo, status: InsuranceStatus) {
     let record = &state.persons[person];
     if state.rule_level() < level::GAPS_KEEP_RELATIONS || record.insurance != Insurance::Employee {
         return;
     }
     let running =
         record.life().gap_since.filter(|_| ![record.status, status].contains(&InsuranceStatus::Normal));
-    let since = running.or((is_gap(status) && !is_gap(record.status)).then_some(state.now));
-    state.persons[person].change_life(|life| life.gap_since = since);
+    let since =
+        running.or((is_job_gap_status(status) && !is_job_gap_status(record.status)).then_some(state.now));
+    state.persons[person].change_optional_details(|life| life.gap_since = since);
 }
 
 /// True if the same kind of insurance in this area would be a move: the person is stopped in another area of
 /// the province. An employee's account must be in the book of that area (rule `move-new-job`).
-pub(super) fn continues_as_move(state: &State, person: PersonNo, area: Area) -> bool {
+pub(super) fn enrolment_counts_as_move(state: &State, person: PersonNo, area: Area) -> bool {
     let record = &state.persons[person];
     let offices = state.offices(person);
     let may_move = || match record.insurance {
@@ -139,7 +142,7 @@ pub(super) fn continues_as_move(state: &State, person: PersonNo, area: Area) -> 
 }
 
 /// True if the caller may register a death that one agency reports and the insurer does not.
-pub(super) fn decides_disputes(state: &State, caller: &Caller) -> bool {
+pub(super) fn may_decide_disputed_death(state: &State, caller: &Caller) -> bool {
     *caller == Caller::National && state.rule_level() >= level::INSURANCE_ORDER
 }
 
@@ -160,7 +163,7 @@ pub enum Standing {
 
 /// The sender of a request that names an insurance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Claimant {
+pub enum EnrollerRole {
     /// An enrolment by the agency that insures the person now, or by its province.
     Insurer,
     /// An enrolment by any other agency or province.
@@ -187,7 +190,7 @@ pub enum Right {
 }
 
 /// A claimant's right to replace an insurance.
-pub fn right(standing: Standing, claimant: Claimant) -> Right {
+pub fn right(standing: Standing, claimant: EnrollerRole) -> Right {
     use Right::{Any, AnyOther, Nothing, OtherArea, OtherKind};
     #[rustfmt::skip]
     let row = match standing {
@@ -214,14 +217,14 @@ impl Standing {
     }
 }
 
-impl Claimant {
+impl EnrollerRole {
     /// The role of a caller who enrols a person. Persons enrol only by binding.
-    pub(super) fn of(state: &State, caller: &Caller, person: PersonNo) -> Claimant {
+    pub(super) fn of(state: &State, caller: &Caller, person: PersonNo) -> EnrollerRole {
         match caller {
-            Caller::National => Claimant::Nation,
-            Caller::Person(_) => Claimant::App,
-            _ if insures_area_or_pool(state, caller, state.persons[person].area) => Claimant::Insurer,
-            _ => Claimant::OtherAgency,
+            Caller::National => EnrollerRole::Nation,
+            Caller::Person(_) => EnrollerRole::App,
+            _ if insures_area_or_pool(state, caller, state.persons[person].area) => EnrollerRole::Insurer,
+            _ => EnrollerRole::OtherAgency,
         }
     }
 }
@@ -232,11 +235,11 @@ pub(super) fn may_replace(state: &State, caller: &Caller, person: PersonNo, name
     let is_other_kind = named.insurance != record.insurance;
     let is_other_area = state.resolve_office(person, named.area) != state.offices(person).insurance;
     if is_other_area && state.rule_level() >= level::INSURANCE_ORDER {
-        let must_move = !is_other_kind && continues_as_move(state, person, named.area);
+        let must_move = !is_other_kind && enrolment_counts_as_move(state, person, named.area);
         if must_move && *caller != Caller::National && has_relation(state, person) {
             return false;
         }
-        let mut present = Present::of(state, person);
+        let mut present = CurrentInsurance::of(state, person);
         present.bridges_gap &= super::is_agency(caller);
         match present.weigh(Rank::of(named.insurance, InsuranceStatus::Normal)) {
             Ordering::Greater if matches!(caller, Caller::Province(_) | Caller::Person(_)) => return true,
@@ -244,7 +247,7 @@ pub(super) fn may_replace(state: &State, caller: &Caller, person: PersonNo, name
             _ => {}
         }
     }
-    match right(Standing::of(record), Claimant::of(state, caller, person)) {
+    match right(Standing::of(record), EnrollerRole::of(state, caller, person)) {
         Right::Nothing => false,
         Right::OtherKind => is_other_kind && !is_other_area,
         Right::OtherArea => is_other_area,

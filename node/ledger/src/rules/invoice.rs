@@ -9,7 +9,7 @@ use crate::command::{Invoice, Spend};
 use crate::decision::Refusal;
 use crate::id::{Institution, Position, Reference};
 use crate::level;
-use crate::limits::{MAX_REFERENCES, MAX_REFUNDS_EXAMINED};
+use crate::limits::{MAX_PAYMENTS_PER_REFERENCE, MAX_REFUNDS_EXAMINED};
 use crate::state::{Issuer, Payee, PaymentNo, RefundNo, Spent, State};
 
 /// Refuses a bill that is already paid, for which money is held, or which has revisions.
@@ -83,7 +83,7 @@ pub(super) fn ensure_not_recovered(state: &State, payment: PaymentNo) -> RuleRes
 }
 
 /// Refuses to undo a refund from before a recovery, which would be new aid (rule `correction-recovery`).
-pub(super) fn ensure_not_recovered_since(state: &State, refund: RefundNo) -> RuleResult<()> {
+pub(super) fn ensure_no_later_recovery(state: &State, refund: RefundNo) -> RuleResult<()> {
     let payment = state.refunds[refund].payment;
     ensure_not_recovered(state, payment)?;
     let is_recovered =
@@ -92,7 +92,7 @@ pub(super) fn ensure_not_recovered_since(state: &State, refund: RefundNo) -> Rul
 }
 
 /// True if another payment of the same bill was recovered (rule `correction-recovery`).
-pub(super) fn is_recovered_elsewhere(state: &State, payment: PaymentNo) -> bool {
+pub(super) fn is_other_payment_recovered(state: &State, payment: PaymentNo) -> bool {
     let record = &state.payments[payment];
     let Payee::Institution(institution, _) = record.payee else { return false };
     last_payments(state, institution, record.invoice.as_deref())
@@ -162,7 +162,7 @@ pub(super) fn record_payment(
     let request = state.request;
     if let Some(reference) = invoice.reference {
         let payments = &mut state.invoices.get_or_default((institution, reference)).payments;
-        if payments.len() == MAX_REFERENCES {
+        if payments.len() == MAX_PAYMENTS_PER_REFERENCE {
             payments.remove(0);
         }
         payments.push((payment, request));

@@ -13,7 +13,7 @@ use crate::level;
 use crate::state::{PersonNo, RelationState, State};
 
 /// True unless the caller is an office that does not keep the person's account.
-pub(super) fn may_give(state: &State, caller: &Caller, person: PersonNo) -> bool {
+pub(super) fn may_give_from_account(state: &State, caller: &Caller, person: PersonNo) -> bool {
     !is_agency(caller)
         || state.rule_level() < level::ONLY_KEEPERS_GIVE
         || keeps_account(state, caller, person)
@@ -49,7 +49,7 @@ pub(crate) fn ensure_keeper(state: &State, caller: &Caller, call: &Call) -> Rule
         _ => [None, None],
     };
     ensure(
-        owners.into_iter().flatten().all(|owner| may_give(state, caller, owner)),
+        owners.into_iter().flatten().all(|owner| may_give_from_account(state, caller, owner)),
         Refusal::AccountElsewhere,
     )
 }
@@ -66,7 +66,7 @@ impl Call {
     }
 
     /// True if the request gives a donor's money to another person, or lets that person draw on her account.
-    pub fn is_gift(&self) -> bool {
+    pub fn gives_donor_money(&self) -> bool {
         match self {
             Call::SetQuota(_) => true,
             Call::ProposeRelation(payload) => payload.direct.is_some(),

@@ -1,6 +1,6 @@
 //! A pooling area is merged into another one of its province.
 
-use super::{RuleResult, TransactionType, done, ensure, ensure_none};
+use super::{RuleResult, TransactionType, done, ensure, ensure_no_refusal};
 use crate::command::{Caller, Premium, Tariff};
 use crate::decision::{Event, Refusal};
 use crate::id::{Area, FileNumber};
@@ -83,6 +83,6 @@ impl MergeArea {
         };
         let both = allowed(self.area).into_iter().zip(allowed(self.pool));
         let lost = both.map(|((before, _), (after, reason))| (before && !after).then_some(reason));
-        ensure_none(&lost.collect::<alloc::vec::Vec<_>>())
+        ensure_no_refusal(&lost.collect::<alloc::vec::Vec<_>>())
     }
 }

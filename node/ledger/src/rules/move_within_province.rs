@@ -3,7 +3,7 @@
 
 use super::hold::{ensure_no_open_hold, release_expired};
 use super::{
-    RuleResult, TransactionType, delayed_return, ensure, ensure_none, insurer, is_agency, is_insurer_of,
+    RuleResult, TransactionType, delayed_return, ensure, ensure_no_refusal, insurer, is_agency, is_insurer_of,
 };
 use crate::command::{Caller, Insurance};
 use crate::decision::{Event, Refusal};
@@ -28,7 +28,7 @@ impl TransactionType for MoveWithinProvince {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        let continues = |person| insurer::continues_as_move(state, person, self.to);
+        let continues = |person| insurer::enrolment_counts_as_move(state, person, self.to);
         is_insurer_of(state, caller, self.person)
             || *caller == Caller::Agency(self.to) && state.find_person(self.person).is_some_and(continues)
     }
@@ -40,7 +40,7 @@ impl TransactionType for MoveWithinProvince {
         let record = &state.persons[person];
         let from = state.offices(person).insurance;
         let to = state.resolve_office(person, to);
-        ensure_none(&[record.why_not_insured()])?;
+        ensure_no_refusal(&[record.why_not_insured()])?;
         let expired_holds = ensure_no_open_hold(state, person)?;
         ensure(from != to, Refusal::SameArea)?;
         ensure(from.province() == to.province(), Refusal::OtherProvince)?;
@@ -51,7 +51,7 @@ impl TransactionType for MoveWithinProvince {
         let may_take = record.insurance == Insurance::Employee || is_insurer_of(state, caller, id);
         let takes_account = may_take && state.offices(person).account == from;
         let mut events = release_expired(state, expired_holds);
-        delayed_return::return_all_delayed(state, person, &mut events);
+        delayed_return::return_all_delayed_money(state, person, &mut events);
         let record = &mut state.persons[person];
         record.confirm_enrolment();
         record.area = to;

@@ -167,7 +167,7 @@ pub(crate) fn plan(state: &State, bill: &Charge) -> RuleResult<Plan> {
     }
     // The quotas of a deceased person have ended, even if a tick has yet to release them.
     let shortfalls = match state.persons[bill.beneficiary].status {
-        InsuranceStatus::Deceased => Shortfalls::new(),
+        InsuranceStatus::Deceased => RelationShortfalls::new(),
         _ => plan_legs(state, bill, &mut plan, &mut remaining),
     };
     if !own_first {
@@ -178,7 +178,7 @@ pub(crate) fn plan(state: &State, bill: &Charge) -> RuleResult<Plan> {
     // Explain which sources have not paid although they were needed.
     let leaves_cash = !plan.cash.is_zero();
     if leaves_cash && state.rule_level() >= level::SHORTFALL_REASONS {
-        for Shortfall { relation, reason } in shortfalls {
+        for RelationShortfall { relation, reason } in shortfalls {
             plan.skipped.push(Skipped { relation: state.relations.key(relation), reason });
         }
     }
@@ -221,18 +221,18 @@ pub(super) fn own_account(state: &State, bill: &Charge) -> OwnAccount {
 }
 
 /// A relation that could not give enough. The answer names it only if cash is left (rule `payment-reasons`).
-struct Shortfall {
+struct RelationShortfall {
     relation: RelationNo,
     reason: Refusal,
 }
 
-type Shortfalls = SmallVec<Shortfall, 4>;
+type RelationShortfalls = SmallVec<RelationShortfall, 4>;
 
 /// Plans the legs, in the beneficiary's order of deduction. Relations that have money but may not pay go to
 /// [`Plan::skipped`]. If the payee's area is closed, these are all donors of other provinces.
-fn plan_legs(state: &State, bill: &Charge, plan: &mut Plan, remaining: &mut Fen) -> Shortfalls {
+fn plan_legs(state: &State, bill: &Charge, plan: &mut Plan, remaining: &mut Fen) -> RelationShortfalls {
     let home = state.home_area(bill.beneficiary);
-    let mut shortfalls = Shortfalls::new();
+    let mut shortfalls = RelationShortfalls::new();
     for &relation in &state.persons[bill.beneficiary].donors {
         if remaining.is_zero() {
             break;
@@ -255,7 +255,7 @@ fn plan_legs(state: &State, bill: &Charge, plan: &mut Plan, remaining: &mut Fen)
         let is_skipped_if_empty = is_direct && state.rule_level() >= level::SKIPPED_DONORS;
         if spendable.is_zero() && !is_skipped_if_empty {
             if let Some(reason) = why_quota_empty(state, record) {
-                shortfalls.push(Shortfall { relation, reason });
+                shortfalls.push(RelationShortfall { relation, reason });
             }
             continue;
         }
@@ -264,8 +264,10 @@ fn plan_legs(state: &State, bill: &Charge, plan: &mut Plan, remaining: &mut Fen)
             Some(reason) => Some(reason),
             None if spendable.is_zero() => Some(why_direct_exhausted(state, donor, Fen::ZERO)),
             None if !state.is_open_between(area, bill.area) => Some(Refusal::AreaClosed),
-            None if !is_direct && !terms_allow(state, bill, home, area) => Some(Refusal::QuotaClosed),
-            None if !fund_covers(state, plan, area, bill.area, amount) => Some(Refusal::FundExceeded),
+            None if !is_direct && !quota_terms_allow(state, bill, home, area) => Some(Refusal::QuotaClosed),
+            None if !prepayment_fund_covers(state, plan, area, bill.area, amount) => {
+                Some(Refusal::FundExceeded)
+            }
             None => None,
         };
         if let Some(reason) = reason {
@@ -276,7 +278,8 @@ fn plan_legs(state: &State, bill: &Charge, plan: &mut Plan, remaining: &mut Fen)
         take(remaining, amount);
         plan.parts.push(PlannedLeg { relation, donor: record.donor, area, amount });
         if is_direct && !remaining.is_zero() {
-            shortfalls.push(Shortfall { relation, reason: why_direct_exhausted(state, donor, amount) });
+            shortfalls
+                .push(RelationShortfall { relation, reason: why_direct_exhausted(state, donor, amount) });
         }
     }
     shortfalls
@@ -340,7 +343,7 @@ pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option
     if state.is_externally_held(relation.donor) {
         return Some(Refusal::AccountOutside);
     }
-    if !state.allows_direct(donor, &state.persons[relation.beneficiary]) {
+    if !state.allows_direct_aid(donor, &state.persons[relation.beneficiary]) {
         return Some(Refusal::DirectNotAllowed);
     }
     None
@@ -348,7 +351,7 @@ pub(super) fn why_cannot_pay(state: &State, relation: &RelationRecord) -> Option
 
 /// True if a quota may pay this bill under the terms of the beneficiary's `home`. Inside one province,
 /// quotas pay at every institution (rules `payment-quota-terms` and `premium-payment`).
-fn terms_allow(state: &State, bill: &Charge, home: Area, donor: Area) -> bool {
+fn quota_terms_allow(state: &State, bill: &Charge, home: Area, donor: Area) -> bool {
     let terms = state.area_terms(home);
     let province = home.province();
     match bill.payee {
@@ -361,7 +364,7 @@ fn terms_allow(state: &State, bill: &Charge, home: Area, donor: Area) -> bool {
 
 /// True if the prepayment fund of the donor's province covers this part. The running month and the parts
 /// already planned count against it. A province without a fund has no limit (rule `fund-hard-stop`).
-fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen) -> bool {
+fn prepayment_fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen) -> bool {
     let province = area.province();
     if !state.policy.hard_stop || province == payee.province() {
         return true;
@@ -382,7 +385,8 @@ fn fund_covers(state: &State, plan: &Plan, area: Area, payee: Area, amount: Fen)
 
     for (area, amount) in planned {
         let net = post::net(state, month, area, payee);
-        owed = owed.plus_sum(post::positive(net + amount)).saturating_sub(post::positive(net));
+        owed =
+            owed.plus_sum(post::positive_or_zero(net + amount)).saturating_sub(post::positive_or_zero(net));
     }
     owed <= Sum::from(capacity)
 }

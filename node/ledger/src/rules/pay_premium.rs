@@ -122,7 +122,7 @@ impl PayPremium {
             amount,
             use_own_account: self.use_own_account
                 && only_relation.is_none()
-                && super::keeper::may_give(state, caller, beneficiary),
+                && super::keeper::may_give_from_account(state, caller, beneficiary),
             only_relation,
             all_or_nothing: self.all_or_nothing || must_cover,
             quota_first: self.quota_first,

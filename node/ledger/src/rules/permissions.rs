@@ -29,7 +29,7 @@ pub(super) fn insures_area_or_pool(state: &State, caller: &Caller, area: Area) -
 }
 
 /// True if the caller is this person, under any id.
-pub(super) fn is_person(state: &State, caller: &Caller, person: Person) -> bool {
+pub(super) fn caller_is_person(state: &State, caller: &Caller, person: Person) -> bool {
     matches!(*caller, Caller::Person(id) if state.is_same_person(id, person))
 }
 
@@ -53,7 +53,7 @@ pub(super) fn keeps_account(state: &State, caller: &Caller, person: PersonNo) ->
 
 /// True if the caller is this person, or the agency that insures the person.
 pub(super) fn acts_for(state: &State, caller: &Caller, person: Person) -> bool {
-    is_person(state, caller, person) || is_agency(caller) && is_insurer_of(state, caller, person)
+    caller_is_person(state, caller, person) || is_agency(caller) && is_insurer_of(state, caller, person)
 }
 
 /// True if the caller keeps the account of the relation's donor.
@@ -90,13 +90,13 @@ pub(super) fn owns_hold_or_payment(state: &State, caller: &Caller, position: Pos
                 state.succession(institution).any(|heir| *caller == Caller::Institution(heir))
             }
             // A premium that an insurer has billed can be changed only by that insurer (rule `premium-bill`).
-            Payee::Premium(..) if is_presented(state, PaymentId(position)) => false,
-            Payee::Premium(..) => is_person(state, caller, state.current_id(payment.beneficiary)),
+            Payee::Premium(..) if is_premium_billed_by_insurer(state, PaymentId(position)) => false,
+            Payee::Premium(..) => caller_is_person(state, caller, state.current_id(payment.beneficiary)),
         },
         None => state.is_in_future(position),
     }
 }
 
-fn is_presented(state: &State, premium: PaymentId) -> bool {
+fn is_premium_billed_by_insurer(state: &State, premium: PaymentId) -> bool {
     state.payments.find(premium).is_some_and(|payment| state.last_of_same_bill(payment) == Some(payment))
 }

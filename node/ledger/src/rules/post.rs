@@ -10,22 +10,22 @@ use crate::state::{ObligationRecord, State, Use};
 
 /// Whether a posting raises a debt or lowers it.
 #[derive(Clone, Copy)]
-enum Posting {
+enum PostingDirection {
     Charge,
     Refund,
 }
 
 /// Posts a payment: the payer's area owes the payee's area in this month. Nothing is posted within one area.
 pub(super) fn charge(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen) {
-    post(state, payer, payee, usage, amount, Posting::Charge);
+    post(state, payer, payee, usage, amount, PostingDirection::Charge);
 }
 
 /// Posts a refund. It counts in the month of the refund, not in that of the payment (rule `refund-month`).
 pub(super) fn refund(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen) {
-    post(state, payer, payee, usage, amount, Posting::Refund);
+    post(state, payer, payee, usage, amount, PostingDirection::Refund);
 }
 
-fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, posting: Posting) {
+fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, posting: PostingDirection) {
     // Old payments name areas that may have been merged since (rule `area-merger`).
     let payer = state.effective_area(payer);
     let payee = state.effective_area(payee);
@@ -41,8 +41,8 @@ fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, po
     });
     let record = &mut state.obligations[debts][usage.index()];
     let sum = match posting {
-        Posting::Charge => &mut record.charged,
-        Posting::Refund => &mut record.refunded,
+        PostingDirection::Charge => &mut record.charged,
+        PostingDirection::Refund => &mut record.refunded,
     };
     *sum = sum.plus(amount);
 
@@ -51,10 +51,10 @@ fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, po
         return;
     }
     let change = i128::from(amount.get());
-    let after = net_of(&state.obligations[debts]);
+    let after = net_over_uses(&state.obligations[debts]);
     let before = match posting {
-        Posting::Charge => after - change,
-        Posting::Refund => after + change,
+        PostingDirection::Charge => after - change,
+        PostingDirection::Refund => after + change,
     };
     update_fund_usage(state, payer.province(), before, after);
     update_fund_usage(state, payee.province(), -before, -after);
@@ -63,18 +63,18 @@ fn post(state: &mut State, payer: Area, payee: Area, usage: Use, amount: Fen, po
 /// The net debt of the payer's area to the payee's area in the month, over all uses. If it is
 /// negative, the payee's area owes the payer's.
 pub(super) fn net(state: &State, month: Month, payer: Area, payee: Area) -> i128 {
-    state.obligations.get((month, payer, payee)).map_or(0, |uses| net_of(uses))
+    state.obligations.get((month, payer, payee)).map_or(0, |uses| net_over_uses(uses))
 }
 
-fn net_of(uses: &[ObligationRecord]) -> i128 {
+fn net_over_uses(uses: &[ObligationRecord]) -> i128 {
     uses.iter().map(ObligationRecord::net).sum()
 }
 
 /// Updates the sum that the province would owe others if the month closed now. `before` and `after`
 /// are net debts of one of its areas to an area of another province. Negative ones count as zero.
 fn update_fund_usage(state: &mut State, province: Province, before: i128, after: i128) {
-    let before = positive(before);
-    let after = positive(after);
+    let before = positive_or_zero(before);
+    let after = positive_or_zero(after);
     if before == after {
         return;
     }
@@ -87,6 +87,6 @@ fn update_fund_usage(state: &mut State, province: Province, before: i128, after:
 }
 
 /// The amount, or zero if it is negative.
-pub(super) fn positive(net: i128) -> Sum {
+pub(super) fn positive_or_zero(net: i128) -> Sum {
     Sum::new(u128::try_from(net).unwrap_or(0))
 }

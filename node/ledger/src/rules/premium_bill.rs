@@ -1,7 +1,7 @@
 //! The limits on a premium that an insurer bills (rule `premium-bill`). `ReviseBill` checks them whenever it
 //! raises such a bill.
 
-use super::{RuleResult, ensure, ensure_none, pay_premium};
+use super::{RuleResult, ensure, ensure_no_refusal, pay_premium};
 use crate::command::{Premium, Tariff};
 use crate::decision::{Hint, Refusal};
 use crate::id::Area;
@@ -26,7 +26,7 @@ pub(super) struct PremiumClaim {
 impl PremiumClaim {
     /// The other payments of the premium that count against the tariff: those to the same province, or all of
     /// them once there are `MAX_UNREFUNDED_PREMIUMS`.
-    fn rivals(&self, state: &State) -> Vec<PaymentNo> {
+    fn payments_against_tariff(&self, state: &State) -> Vec<PaymentNo> {
         let standing = state.unrefunded_premiums(self.person, self.premium, self.year);
         let mut others: Vec<PaymentNo> = standing.filter(|other| Some(*other) != self.last).collect();
         if others.len() < MAX_UNREFUNDED_PREMIUMS {
@@ -41,10 +41,10 @@ impl PremiumClaim {
     }
 
     /// Checks a claim for which a new payment is made.
-    pub(super) fn check_new(&self, state: &State) -> RuleResult<()> {
+    pub(super) fn check_for_new_payment(&self, state: &State) -> RuleResult<()> {
         let is_missing =
             state.rule_level() >= level::PREMIUMS_NEED_TARIFF && self.tariff(state) == Tariff::AnyAmount;
-        ensure_none(&[self.check(state).err(), is_missing.then_some(Refusal::TariffMissing)])
+        ensure_no_refusal(&[self.check(state).err(), is_missing.then_some(Refusal::TariffMissing)])
     }
 
     /// Checks a claim that is met by undoing a refund. That needs no tariff, but must not exceed one that is
@@ -55,7 +55,7 @@ impl PremiumClaim {
             return ensure(paid.is_none() || paid == self.last, Refusal::PremiumPaid);
         }
         ensure(self.year.saturating_sub(state.month.year) <= 1, Refusal::PremiumYearNotOpen)?;
-        let rivals = self.rivals(state);
+        let rivals = self.payments_against_tariff(state);
         let total = rivals
             .iter()
             .fold(Sum::from(self.amount), |sum, rival| sum.plus(state.payments[*rival].unrefunded()));
@@ -69,7 +69,7 @@ impl PremiumClaim {
 
     /// The payments that leave no room for the claim, or else the tariff.
     pub(super) fn hint(&self, state: &State) -> Option<Hint> {
-        let rivals = self.rivals(state);
+        let rivals = self.payments_against_tariff(state);
         match self.tariff(state) {
             _ if !rivals.is_empty() => {
                 Some(Hint::Earlier(rivals.iter().map(|rival| state.payments.key(*rival).0).collect()))

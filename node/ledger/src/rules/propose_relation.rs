@@ -1,9 +1,9 @@
 //! A relation (共济关系) between a donor and a beneficiary is proposed.
 
-use super::candidate::{Candidate, enrol_provisionally};
+use super::candidate::{CandidateParty, enrol_provisionally};
 use super::{
-    RuleResult, TransactionType, acts_for, changeover, ensure, ensure_none, insures_area_or_pool, is_agency,
-    release,
+    RuleResult, TransactionType, acts_for, changeover, ensure, ensure_no_refusal, insures_area_or_pool,
+    is_agency, release,
 };
 use crate::codec;
 use crate::command::{Caller, DirectLimits, Enrolment, Insurance, Kinship, KinshipScope};
@@ -67,9 +67,9 @@ impl TransactionType for ProposeRelation {
         // An agency that insures both parties acts for the donor.
         let by_donor = acts_for_candidate(state, caller, self.donor, self.donor_enrolment);
         let binds_alone = by_donor && state.policy.donor_binds_alone;
-        let donor = Candidate::find(state, caller, self.donor, self.donor_enrolment);
-        let beneficiary = Candidate::find(state, caller, self.beneficiary, self.beneficiary_enrolment);
-        ensure_none(&[donor.as_ref().err().copied(), beneficiary.as_ref().err().copied()])?;
+        let donor = CandidateParty::find(state, caller, self.donor, self.donor_enrolment);
+        let beneficiary = CandidateParty::find(state, caller, self.beneficiary, self.beneficiary_enrolment);
+        ensure_no_refusal(&[donor.as_ref().err().copied(), beneficiary.as_ref().err().copied()])?;
         let donor = donor?;
         let beneficiary = beneficiary?;
         let enrols = donor.enrolment.is_some() || beneficiary.enrolment.is_some();
@@ -77,7 +77,7 @@ impl TransactionType for ProposeRelation {
         check_parties(state, &donor, &beneficiary, self.kinship, binds_alone)?;
         self.check_can_add(state, &donor, &beneficiary)?;
         if !binds_alone && let Some(number) = beneficiary.number {
-            ensure_proposal_capacity(state, number, ended_by_move(state, &donor, &beneficiary))?;
+            ensure_proposal_capacity(state, number, relation_ended_by_move(state, &donor, &beneficiary))?;
         }
 
         // From here on the proposal must succeed.
@@ -121,16 +121,16 @@ impl ProposeRelation {
     pub(super) fn check_can_add(
         &self,
         state: &State,
-        donor: &Candidate,
-        beneficiary: &Candidate,
+        donor: &CandidateParty,
+        beneficiary: &CandidateParty,
     ) -> RuleResult<()> {
         let exists = relation_between(state, donor, beneficiary).is_some_and(|existing| {
             state.relations[existing].is_live(state.now) && !changeover::has_ended(state, existing)
         });
         ensure(!exists, Refusal::RelationExists)?;
-        let is_allowed = self.direct.is_none() || state.allows_direct(&donor.record, &beneficiary.record);
+        let is_allowed = self.direct.is_none() || state.allows_direct_aid(&donor.record, &beneficiary.record);
         ensure(is_allowed, Refusal::DirectNotAllowed)?;
-        ensure_donor_capacity(state, &beneficiary.record, ended_by_move(state, donor, beneficiary))
+        ensure_donor_capacity(state, &beneficiary.record, relation_ended_by_move(state, donor, beneficiary))
     }
 
     /// Adds the relation as a proposal. It replaces one that has lapsed, and direct aid that a changeover has
@@ -144,10 +144,10 @@ impl ProposeRelation {
     ) -> RelationNo {
         let by_donor = acts_for(state, caller, self.donor);
         if let Some(ended) = release::find_relation_between(state, donor, beneficiary) {
-            release::end_or_close(state, ended, ReleaseCause::Changeover, None, events);
+            release::end_relation_or_proposal(state, ended, ReleaseCause::Changeover, None, events);
         }
         if self.direct.is_some() {
-            changeover::note_direct_aid(state, donor);
+            changeover::reset_direct_aid_sweep(state, donor);
         }
 
         let id = RelationId(state.position);
@@ -199,12 +199,20 @@ pub(super) struct Parties {
 }
 
 /// The relation of two parties that is active or proposed. A new person has none.
-fn relation_between(state: &State, donor: &Candidate, beneficiary: &Candidate) -> Option<RelationNo> {
+fn relation_between(
+    state: &State,
+    donor: &CandidateParty,
+    beneficiary: &CandidateParty,
+) -> Option<RelationNo> {
     release::find_relation_between(state, donor.number?, beneficiary.number?)
 }
 
 /// The relation or proposal of two parties that will end because the request moves the donor.
-fn ended_by_move(state: &State, donor: &Candidate, beneficiary: &Candidate) -> Option<RelationNo> {
+fn relation_ended_by_move(
+    state: &State,
+    donor: &CandidateParty,
+    beneficiary: &CandidateParty,
+) -> Option<RelationNo> {
     let moved = state.find_person(donor.enrolment.as_ref()?.person)?;
     release::find_relation_between(state, moved, beneficiary.number?)
 }
@@ -215,8 +223,8 @@ fn ended_by_move(state: &State, donor: &Candidate, beneficiary: &Candidate) -> O
 /// open a wallet that the beneficiary has closed.
 pub(super) fn check_parties(
     state: &State,
-    donor: &Candidate,
-    beneficiary: &Candidate,
+    donor: &CandidateParty,
+    beneficiary: &CandidateParty,
     kinship: Kinship,
     binds_alone: bool,
 ) -> RuleResult<()> {
@@ -226,7 +234,7 @@ pub(super) fn check_parties(
     let must_give = binds_alone || state.rule_level() >= level::DONOR_STATUS_CHECKS;
     let cannot_give = if must_give { donor.record.why_cannot_give(&state.policy) } else { None };
     let wallet_closed = beneficiary.record.wallet_closed.then_some(Refusal::WalletInactive);
-    ensure_none(&[
+    ensure_no_refusal(&[
         why_barred(&donor.record),
         cannot_give,
         why_barred(&state.as_beneficiary(&beneficiary.record)),
@@ -239,13 +247,16 @@ pub(super) fn check_parties(
 /// Checks the insurance of the donor and the kinship of the two persons, whatever their status is.
 pub(super) fn check_kinship(
     state: &State,
-    donor: &Candidate,
-    beneficiary: &Candidate,
+    donor: &CandidateParty,
+    beneficiary: &CandidateParty,
     kinship: Kinship,
 ) -> RuleResult<()> {
     ensure(donor.id != beneficiary.id, Refusal::SamePerson)?;
     ensure(donor.record.insurance == Insurance::Employee, Refusal::DonorNotEligible)?;
-    ensure(scope(state, &donor.record, &beneficiary.record)?.includes(kinship), Refusal::KinshipOutOfScope)?;
+    ensure(
+        kinship_scope(state, &donor.record, &beneficiary.record)?.includes(kinship),
+        Refusal::KinshipOutOfScope,
+    )?;
     // Only an active relation or a pending proposal can contradict (rule `relation-pair`).
     let reverse = relation_between(state, beneficiary, donor).map(|reverse| &state.relations[reverse]);
     let contradicts =
@@ -255,12 +266,16 @@ pub(super) fn check_kinship(
 
 /// The scope of relatives: the province's own one inside a province, and the national one otherwise
 /// (rule `relation-kinship`).
-fn scope(state: &State, donor: &PersonRecord, beneficiary: &PersonRecord) -> RuleResult<KinshipScope> {
+fn kinship_scope(
+    state: &State,
+    donor: &PersonRecord,
+    beneficiary: &PersonRecord,
+) -> RuleResult<KinshipScope> {
     let province = donor.area.province();
     if province != beneficiary.area.province() {
         return Ok(KinshipScope::Wide);
     }
-    Ok(state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?.scope_at(state.now))
+    Ok(state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?.kinship_scope_at(state.now))
 }
 
 /// Refuses another donor if the beneficiary has as many as the policy allows, apart from the relation that is

@@ -18,7 +18,7 @@ pub(super) struct RaisedQuota {
 }
 
 /// True if the quota does not expire earlier than before.
-pub(super) fn keeps_expiry(previous_expiry: Option<Stamp>, expiry: Expiry) -> bool {
+pub(super) fn expires_no_earlier(previous_expiry: Option<Stamp>, expiry: Expiry) -> bool {
     match expiry {
         Expiry::Keep | Expiry::Never => true,
         Expiry::At(at) => previous_expiry.is_some_and(|previous_expiry| previous_expiry <= at),

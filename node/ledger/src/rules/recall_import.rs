@@ -47,14 +47,14 @@ impl TransactionType for RecallImport {
             Refusal::RelationNotActive,
         )?;
         ensure(!amount.is_zero() && amount <= max_recall(state, record), Refusal::CorrectionTooLarge)?;
-        retention::ensure_may_take_back(state, relation, amount)?;
+        retention::ensure_may_reduce_quota(state, relation, amount)?;
 
         // From here on it must succeed.
         state.relations[relation].recall(amount);
         let account = state.persons[donor].account_mut();
         account.unfreeze(amount);
         let available = account.available;
-        if !may_be_unfrozen_in_book(state, &state.persons[donor]) {
+        if !book_may_not_have_frozen(state, &state.persons[donor]) {
             retention::update_after_reduction(state, relation, amount);
         }
         let unused = state.relations[relation].unused;
@@ -65,7 +65,7 @@ impl TransactionType for RecallImport {
 
 /// True if the book may never have frozen the recalled money. Retaining it in place of a spent refund would
 /// keep the account uncovered. False while a cancellation is unanswered, whose money must stay retained.
-fn may_be_unfrozen_in_book(state: &State, donor: &PersonRecord) -> bool {
+fn book_may_not_have_frozen(state: &State, donor: &PersonRecord) -> bool {
     state.rule_level() >= level::UNCOVERED_RECALLS
         && state.is_uncovered(donor)
         && !donor.retentions(state.now).any(|retention| retention.unanswered)

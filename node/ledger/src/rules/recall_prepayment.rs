@@ -68,7 +68,7 @@ fn unsecured_debts(state: &State, province: Province) -> Sum {
 
     let earlier = successors(Some(first_open.previous()), |month| Some(month.previous()));
     let closed = earlier.take(GUARANTEED_MONTHS).take_while(|month| state.periods.get(*month).is_some());
-    for ((.., payee), line) in closed.flat_map(|month| state.lines_payable_by(month, province)) {
+    for ((.., payee), line) in closed.flat_map(|month| state.clearing_lines_payable_by(month, province)) {
         if payee.province() != province {
             let open_advance = line.advanced.saturating_sub(line.refilled);
             debts = debts.plus_sum(line.outstanding().saturating_sub(open_advance));

@@ -43,7 +43,7 @@ impl TransactionType for ReceiveTransfer {
             record.state = CaseState::Received;
             record.balance = Fen::ZERO;
         });
-        let covered = coverage::end_after_move(state, person, previous_areas.account);
+        let covered = coverage::clear_uncovered_after_move(state, person, previous_areas.account);
         Ok([Event::TransferReceived { case: self.case, amount }].into_iter().chain(covered).collect())
     }
 }

@@ -40,7 +40,7 @@ impl TransactionType for ReduceQuota {
         ensure(is_usable, Refusal::RelationNotActive)?;
         ensure(!state.policy.quotas_are_final, Refusal::QuotaFinal)?;
         ensure(amount <= record.unused, Refusal::QuotaExceeded)?;
-        retention::ensure_may_take_back(state, relation, amount)?;
+        retention::ensure_may_reduce_quota(state, relation, amount)?;
 
         // From here on the reduction must succeed.
         let record = &mut state.relations[relation];

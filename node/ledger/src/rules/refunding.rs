@@ -48,7 +48,7 @@ pub(super) enum RefundKind {
 
 impl RefundKind {
     /// The cash of a payment that such a refund can take.
-    fn cash(self, record: &PaymentRecord) -> Fen {
+    fn refundable_cash(self, record: &PaymentRecord) -> Fen {
         if self == RefundKind::Recovery { Fen::ZERO } else { record.unrefunded_cash() }
     }
 
@@ -56,7 +56,7 @@ impl RefundKind {
     pub(super) fn refundable(self, record: &PaymentRecord) -> Fen {
         let of_accounts = record.unrefunded().checked_sub(record.unrefunded_cash());
         of_accounts
-            .and_then(|money| money.checked_add(self.cash(record)))
+            .and_then(|money| money.checked_add(self.refundable_cash(record)))
             .expect("cash is a part of the share")
     }
 }
@@ -84,7 +84,7 @@ pub(super) fn refund_with_kind(
 
     // Return the money, and correct the obligations between areas.
     let mut legs = Vec::with_capacity(split.legs.len());
-    for &LegShare { index, amount } in &split.legs {
+    for &LegRefundAmount { index, amount } in &split.legs {
         let leg = &record.legs[index];
         let to = refund_leg(state, &record, leg, amount, kind);
         post_refund(state, &record, leg.area, amount, to);
@@ -103,7 +103,7 @@ pub(super) fn refund_with_kind(
         payment: state.payments.key(payment),
         amount,
         cash: split.cash,
-        legs: legs.iter().map(|part| leg_refunded(state, &record, part)).collect(),
+        legs: legs.iter().map(|part| leg_refunded_for_event(state, &record, part)).collect(),
         own: split.own,
         late,
     };
@@ -163,7 +163,7 @@ fn mark_refunded(state: &mut State, payment: PaymentNo, split: &Split) -> Paymen
         record.cash_refunded.checked_add(split.cash).expect("refunds never exceed the cash that was paid");
     record.own.refunded =
         record.own.refunded.checked_add(split.own).expect("refunds never exceed what the own account paid");
-    for &LegShare { index, amount } in &split.legs {
+    for &LegRefundAmount { index, amount } in &split.legs {
         let leg = &mut record.legs[index];
         leg.refunded = leg.refunded.checked_add(amount).expect("refunds never exceed what the leg paid");
     }
@@ -181,7 +181,11 @@ pub(super) fn link_next_refund(state: &mut State, payment: PaymentNo) -> Option<
 }
 
 /// A donor's part of a refund, for the event.
-pub(super) fn leg_refunded(state: &State, record: &PaymentRecord, part: &RefundPart) -> LegRefunded {
+pub(super) fn leg_refunded_for_event(
+    state: &State,
+    record: &PaymentRecord,
+    part: &RefundPart,
+) -> LegRefunded {
     let leg = &record.legs[usize::from(part.place)];
     let to_quota = matches!(part.to, Destination::Quota(_));
     LegRefunded { relation: state.relations.key(leg.relation), amount: part.amount, to_quota }
@@ -191,12 +195,12 @@ pub(super) fn leg_refunded(state: &State, record: &PaymentRecord, part: &RefundP
 struct Split {
     cash: Fen,
     /// The leg that was deducted last comes first.
-    legs: SmallVec<LegShare, 2>,
+    legs: SmallVec<LegRefundAmount, 2>,
     own: Fen,
 }
 
 /// The share of one leg in a refund.
-struct LegShare {
+struct LegRefundAmount {
     /// The index of the leg in the payment.
     index: usize,
     amount: Fen,
@@ -211,7 +215,7 @@ fn split(record: &PaymentRecord, amount: Fen, kind: RefundKind) -> Split {
         part
     };
 
-    let cash = take_from(kind.cash(record), Fen::ZERO);
+    let cash = take_from(kind.refundable_cash(record), Fen::ZERO);
     let mut own = Fen::ZERO;
     if !record.own_first {
         own = take_from(record.own.amount, record.own.refunded);
@@ -220,7 +224,7 @@ fn split(record: &PaymentRecord, amount: Fen, kind: RefundKind) -> Split {
     for (index, leg) in record.legs.iter().enumerate().rev() {
         let part = take_from(leg.amount, leg.refunded);
         if !part.is_zero() {
-            legs.push(LegShare { index, amount: part });
+            legs.push(LegRefundAmount { index, amount: part });
         }
     }
     if record.own_first {
@@ -275,7 +279,7 @@ fn refund_to_account(
     amount: Fen,
 ) -> Destination {
     let person = state.owner(person);
-    if let Some(case) = transfer::in_transit(state, person) {
+    if let Some(case) = transfer::case_in_transit(state, person) {
         transfer::add_to_transit(state, case, amount, Some((paying_area, usage)));
         return Destination::Transit(case);
     }

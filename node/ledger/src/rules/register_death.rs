@@ -27,7 +27,7 @@ impl TransactionType for RegisterDeath {
     }
 
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
-        is_insurer_of(state, caller, self.person) || super::insurer::decides_disputes(state, caller)
+        is_insurer_of(state, caller, self.person) || super::insurer::may_decide_disputed_death(state, caller)
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -43,7 +43,7 @@ impl TransactionType for RegisterDeath {
         let before = core::mem::replace(&mut state.persons[person].status, InsuranceStatus::Deceased);
         let is_dated = state.rule_level() >= level::DEATH_DATES;
         let death = if is_dated { Some(Death { day: state.now.day(), before }) } else { None };
-        state.persons[person].change_life(|life| life.death = death);
+        state.persons[person].change_optional_details(|life| life.death = death);
         state.persons[person].confirm_enrolment();
         events.push(Event::DeathRegistered { person: self.person });
         Ok(events)

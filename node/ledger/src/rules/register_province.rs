@@ -4,7 +4,7 @@ use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, KinshipScope};
 use crate::decision::{Event, Refusal};
 use crate::id::Province;
-use crate::limits::MAX_POLICIES;
+use crate::limits::MAX_SETTING_VERSIONS;
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
@@ -31,7 +31,7 @@ impl TransactionType for RegisterProvince {
         let effective = self.effective.unwrap_or(state.now);
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
         let versions = state.provinces.get(province).map_or(0, |record| record.scopes.len());
-        ensure(versions < MAX_POLICIES, Refusal::PoliciesFull)?;
+        ensure(versions < MAX_SETTING_VERSIONS, Refusal::PoliciesFull)?;
 
         // From here on the registration must succeed.
         add_version(&mut state.provinces.get_or_default(province).scopes, effective, self.kinship);

@@ -5,7 +5,7 @@
 //! `TerminateInsurance` end all of a person's, and `Tick` continues their work. The transactions for
 //! proposals use this module to find and close them.
 
-use super::delayed_return::{delay_return, return_all_delayed};
+use super::delayed_return::{delay_return, return_all_delayed_money};
 use super::{application, offer, retention};
 use crate::decision::{Event, Events, ReleaseCause};
 use crate::level;
@@ -81,7 +81,7 @@ pub(super) fn end_relation(
     let at_once = if is_delayed { retained } else { unused };
     let delayed = unused.checked_sub(at_once).expect("no more is retained than was unused");
     // Unfreezing zero changes no figure, but it puts the donor's record into the digest.
-    if delayed.is_zero() || state.rule_level() >= level::RELEASE_TOUCHES_DONOR || state.replays_0_4_0 {
+    if delayed.is_zero() || state.rule_level() >= level::RELEASE_MARKS_DONOR_CHANGED || state.replays_0_4_0 {
         state.persons[donor].account_mut().unfreeze(at_once);
     }
     let returned =
@@ -95,7 +95,7 @@ pub(super) fn end_relation(
     }
 
     let id = state.relations.key(relation);
-    let retained = retention::still_frozen(state, relation, retained);
+    let retained = retention::retained_part_of_release(state, relation, retained);
     let frozen = retained.as_ref().map_or(Fen::ZERO, |retained| retained.amount);
     let returned = returned.checked_sub(frozen).expect("retained money returns to the account at once");
     events.push(Event::RelationReleased { relation: id, returned, cause, retained });
@@ -107,7 +107,7 @@ pub(super) fn end_relation(
 }
 
 /// Ends an active relation as [`end_relation`] does, or lets a proposal lapse.
-pub(super) fn end_or_close(
+pub(super) fn end_relation_or_proposal(
     state: &mut State,
     relation: RelationNo,
     cause: ReleaseCause,
@@ -130,8 +130,8 @@ pub(super) fn end_all_relations(
     cause: ReleaseCause,
     events: &mut Events,
 ) {
-    return_all_delayed(state, person, events);
-    let BatchResult { has_more, .. } = end_batch(state, person, cause, events);
+    return_all_delayed_money(state, person, events);
+    let BatchResult { has_more, .. } = end_next_relation_batch(state, person, cause, events);
     if has_more {
         state.persons[person].releasing = Some(cause);
         state.persons_releasing.add(state.persons.key(person));
@@ -149,17 +149,17 @@ pub(super) fn end_given(state: &mut State, donor: PersonNo, cause: ReleaseCause,
     if given.len() > RELEASES_PER_STEP {
         return end_all_relations(state, donor, cause, events);
     }
-    return_all_delayed(state, donor, events);
+    return_all_delayed_money(state, donor, events);
     for relation in given {
-        end_or_close(state, relation, cause, Some(donor), events);
+        end_relation_or_proposal(state, relation, cause, Some(donor), events);
     }
 }
 
 /// Continues with a person whose relations are being released, and returns the number of relations
 /// that ended. Ticks call this.
-pub(super) fn continue_ending(state: &mut State, person: PersonNo, events: &mut Events) -> usize {
+pub(super) fn continue_ending_relations(state: &mut State, person: PersonNo, events: &mut Events) -> usize {
     let Some(cause) = state.persons[person].releasing else { return 0 };
-    let BatchResult { ended, has_more } = end_batch(state, person, cause, events);
+    let BatchResult { ended, has_more } = end_next_relation_batch(state, person, cause, events);
     if !has_more {
         finish_releasing(state, person);
     }
@@ -175,7 +175,7 @@ struct BatchResult {
 
 /// The next batch of relations and proposals of a person, and one more if others are left. Those in which the
 /// person is the beneficiary come first.
-fn next_to_end(state: &State, person: PersonNo) -> Vec<RelationNo> {
+fn next_relations_to_end(state: &State, person: PersonNo) -> Vec<RelationNo> {
     let range = (person, RecordNo::MIN)..=(person, RecordNo::MAX);
     let proposed = state.proposals_by_beneficiary.range(range.clone()).map(|(_, relation)| relation);
     let mut relations: Vec<RelationNo> =
@@ -189,14 +189,14 @@ fn next_to_end(state: &State, person: PersonNo) -> Vec<RelationNo> {
 }
 
 /// True if one step ends all relations and proposals of a person.
-pub(super) fn all_end_at_once(state: &State, person: PersonNo) -> bool {
-    next_to_end(state, person).len() <= RELEASES_PER_STEP
+pub(super) fn relations_fit_one_batch(state: &State, person: PersonNo) -> bool {
+    next_relations_to_end(state, person).len() <= RELEASES_PER_STEP
 }
 
 /// True if the person has no active relation and no pending proposal, and if one batch can close the lapsed
 /// proposals.
 pub(super) fn has_no_live_relation(state: &State, person: PersonNo) -> bool {
-    let relations = next_to_end(state, person);
+    let relations = next_relations_to_end(state, person);
     let is_live = |relation: &RelationNo| state.relations[*relation].is_live(state.now);
     relations.len() <= RELEASES_PER_STEP && !relations.iter().any(is_live)
 }
@@ -207,11 +207,16 @@ pub(crate) fn is_donor(state: &State, person: PersonNo) -> bool {
 }
 
 /// Ends the next batch of a person's relations and proposals.
-fn end_batch(state: &mut State, person: PersonNo, cause: ReleaseCause, events: &mut Events) -> BatchResult {
-    let relations = next_to_end(state, person);
+fn end_next_relation_batch(
+    state: &mut State,
+    person: PersonNo,
+    cause: ReleaseCause,
+    events: &mut Events,
+) -> BatchResult {
+    let relations = next_relations_to_end(state, person);
     let ended = relations.len().min(RELEASES_PER_STEP);
     for relation in &relations[..ended] {
-        end_or_close(state, *relation, cause, Some(person), events);
+        end_relation_or_proposal(state, *relation, cause, Some(person), events);
     }
     BatchResult { ended, has_more: relations.len() > ended }
 }

@@ -6,7 +6,7 @@ use crate::command::{Caller, InsuranceStatus};
 use crate::decision::{Event, Events, Refusal, ReleaseCause};
 use crate::id::{FileNumber, Person};
 use crate::level;
-use crate::limits::MAX_IDS;
+use crate::limits::MAX_ID_CHANGES;
 use crate::money::Fen;
 use crate::state::{Account, HoldNo, PersonNo, PersonRecord, State};
 use alloc::vec::Vec;
@@ -49,7 +49,7 @@ impl TransactionType for ReplaceId {
         let other = known.filter(|other| *other != person);
         ensure(new_id != former, Refusal::StatusUnchanged)?;
         let join = other.map(|other| self.check_join(state, caller, person, other)).transpose()?;
-        ensure(id_change_count(state, person) < MAX_IDS, Refusal::IdsFull)?;
+        ensure(id_change_count(state, person) < MAX_ID_CHANGES, Refusal::IdsFull)?;
 
         // From here on the change must succeed.
         let absorbed = join.as_ref().map(|join| join.absorbed);
@@ -60,7 +60,7 @@ impl TransactionType for ReplaceId {
             state.assign_id(new_id, person);
         }
         if state.current_id(person) != new_id {
-            state.persons[person].change_life(|life| life.ids.push((position, new_id)));
+            state.persons[person].change_optional_details(|life| life.ids.push((position, new_id)));
         }
         events.push(Event::IdReplaced { person: new_id, former, joined: other.is_some(), file });
         events.extend(absorbed.and_then(|absorbed| coverage::pass_on(state, absorbed)));
@@ -76,7 +76,7 @@ impl ReplaceId {
         caller: &Caller,
         person: PersonNo,
         other: PersonNo,
-    ) -> RuleResult<Join> {
+    ) -> RuleResult<PersonRecordJoin> {
         // A former id of somebody else is never given away.
         ensure(
             may_change_id(state, caller, self.new_id) && state.current_id(other) == self.new_id,
@@ -90,13 +90,17 @@ impl ReplaceId {
 
         let try_join = |absorbed, survivor| {
             let ends_insurance = state.rule_level() >= level::JOIN_KEEPS_INSURANCE
-                && standing(&state.persons[absorbed]) > standing(&state.persons[survivor]);
+                && insurance_activity(&state.persons[absorbed])
+                    > insurance_activity(&state.persons[survivor]);
             let expired_holds = expired_holds_if_idle(state, absorbed).filter(|_| !ends_insurance)?;
-            Some(Join { absorbed, survivor, expired_holds })
+            Some(PersonRecordJoin { absorbed, survivor, expired_holds })
         };
         let join =
             try_join(other, person).or_else(|| try_join(person, other)).ok_or(Refusal::BothIdsInUse)?;
-        ensure(id_change_count(state, person) + id_change_count(state, other) < MAX_IDS, Refusal::IdsFull)?;
+        ensure(
+            id_change_count(state, person) + id_change_count(state, other) < MAX_ID_CHANGES,
+            Refusal::IdsFull,
+        )?;
         let [credited, other_credited] =
             both.map(|record| record.account.map_or(Fen::ZERO, |account| account.credited));
         ensure(credited.checked_add(other_credited).is_some(), Refusal::AmountOverflow)?;
@@ -108,17 +112,19 @@ impl ReplaceId {
 
 /// How active an insurance is, ascending.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Standing {
+enum InsuranceActivity {
     Ended,
     Stopped,
     InForce,
 }
 
-fn standing(record: &PersonRecord) -> Standing {
+fn insurance_activity(record: &PersonRecord) -> InsuranceActivity {
     match record.status {
-        InsuranceStatus::Terminated | InsuranceStatus::Deceased => Standing::Ended,
-        InsuranceStatus::Stopped => Standing::Stopped,
-        InsuranceStatus::Normal | InsuranceStatus::Arrears | InsuranceStatus::Frozen => Standing::InForce,
+        InsuranceStatus::Terminated | InsuranceStatus::Deceased => InsuranceActivity::Ended,
+        InsuranceStatus::Stopped => InsuranceActivity::Stopped,
+        InsuranceStatus::Normal | InsuranceStatus::Arrears | InsuranceStatus::Frozen => {
+            InsuranceActivity::InForce
+        }
     }
 }
 
@@ -148,7 +154,7 @@ fn expired_holds_if_idle(state: &State, person: PersonNo) -> Option<Vec<HoldNo>>
 }
 
 /// Two records of one person.
-struct Join {
+struct PersonRecordJoin {
     /// The idle record, which is joined to the other one.
     absorbed: PersonNo,
     survivor: PersonNo,
@@ -156,9 +162,9 @@ struct Join {
     expired_holds: Vec<HoldNo>,
 }
 
-impl Join {
+impl PersonRecordJoin {
     fn apply(self, state: &mut State) -> Events {
-        let Join { absorbed, survivor, expired_holds } = self;
+        let PersonRecordJoin { absorbed, survivor, expired_holds } = self;
         let mut events = release_expired(state, expired_holds);
         release::end_all_relations(state, absorbed, ReleaseCause::InsuranceChange, &mut events);
 
@@ -174,9 +180,9 @@ impl Join {
         }
         let position = state.position;
         let records: Vec<PersonNo> = state.records_of(absorbed).collect();
-        state.persons[survivor].change_life(|life| life.joined.extend(records));
+        state.persons[survivor].change_optional_details(|life| life.joined.extend(records));
         state.corrected_persons.add(survivor);
-        state.persons[absorbed].change_life(|life| life.joined_to = Some((position, survivor)));
+        state.persons[absorbed].change_optional_details(|life| life.joined_to = Some((position, survivor)));
         events
     }
 }

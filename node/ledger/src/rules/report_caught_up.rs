@@ -31,7 +31,7 @@ impl TransactionType for ReportCaughtUp {
     }
 
     fn level(&self) -> u16 {
-        level::CATCH_UP
+        level::RESTORE_CATCH_UP
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {

@@ -25,7 +25,7 @@ impl TransactionType for ReportRepeated {
     }
 
     fn level(&self) -> u16 {
-        level::CHECKLISTS
+        level::RESTORE_CHECKLISTS
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {

@@ -11,7 +11,7 @@ use crate::state::{Moment, State, SumsReport};
 use serde::{Deserialize, Serialize};
 
 /// The value of `classes` for totals that cover all settlements of a day.
-const ALL_CLASSES: &str = "//";
+const ALL_SETTLEMENT_CLASSES: &str = "//";
 
 /// Records whether the totals of a day and its `classes` agree, replacing any earlier result (rule
 /// `restore-sums`). No other rule depends on it: gateways read it through [`crate::query::catch_up`].
@@ -31,7 +31,7 @@ impl TransactionType for ReportSums {
     }
 
     fn level(&self) -> u16 {
-        level::CHECKLISTS
+        level::RESTORE_CHECKLISTS
     }
 
     fn decide(&self, state: &mut State, caller: &Caller) -> RuleResult {
@@ -41,7 +41,7 @@ impl TransactionType for ReportSums {
         // From here on the report must succeed.
         let &ReportSums { day, classes, agree } = self;
         let moment = Moment { position: state.position, at: state.now };
-        let is_for_all = classes.as_str() == ALL_CLASSES;
+        let is_for_all = classes.as_str() == ALL_SETTLEMENT_CLASSES;
         let reports = state.sums_reports.get_or_default(institution);
         reports.retain(|earlier| earlier.day != day || !is_for_all && earlier.classes != classes);
         if reports.len() == MAX_SUMS_REPORTS {

@@ -14,7 +14,7 @@ use crate::money::Fen;
 use crate::stamp::Stamp;
 use crate::state::{
     Destination, PaymentNo, PersonNo, RecordNo, RefundNo, RefundPart, RelationNo, Retention, State,
-    is_cut_short,
+    exceeds_max_duration,
 };
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -38,7 +38,7 @@ fn begin(state: &mut State, until: Stamp, applies_to: fn(&State, PersonNo) -> bo
         return;
     }
     let refund = state.refunds.find(RefundId(state.position)).expect("the transaction has made a refund");
-    for Part { owner, relation, part } in parts(state, refund) {
+    for RefundedPart { owner, relation, part } in parts(state, refund) {
         if applies_to(state, owner) && state.persons[owner].retentions(state.now).count() < MAX_RETENTIONS {
             let (in_quota, in_account) = match part.to {
                 Destination::Quota(_) => (part.amount, Fen::ZERO),
@@ -51,20 +51,21 @@ fn begin(state: &mut State, until: Stamp, applies_to: fn(&State, PersonNo) -> bo
 }
 
 /// A part of a refund, with the person who has its money.
-struct Part {
+struct RefundedPart {
     owner: PersonNo,
     relation: Option<RelationNo>,
     part: RefundPart,
 }
 
-fn parts(state: &State, refund: RefundNo) -> Vec<Part> {
+fn parts(state: &State, refund: RefundNo) -> Vec<RefundedPart> {
     let record = &state.refunds[refund];
     let payment = &state.payments[record.payment];
     let legs = record.legs.iter().map(|&part| {
         let relation = payment.legs[usize::from(part.place)].relation;
-        Part { owner: state.owner(state.relations[relation].donor), relation: Some(relation), part }
+        RefundedPart { owner: state.owner(state.relations[relation].donor), relation: Some(relation), part }
     });
-    let own = record.own.map(|part| Part { owner: state.owner(payment.beneficiary), relation: None, part });
+    let own =
+        record.own.map(|part| RefundedPart { owner: state.owner(payment.beneficiary), relation: None, part });
     legs.chain(own).collect()
 }
 
@@ -90,7 +91,7 @@ pub(super) fn update_unanswered_flags(state: &mut State, payment: PaymentNo) {
         // The money may have been spent while the cancellation was confirmed. It must not claim another
         // cancellation's money instead.
         let may_claim = state.rule_level() < level::CANCELLATION_SKIPS_SPENT_MONEY
-            || parts.all(|part| part.unanswered || is_there(state, owner, part));
+            || parts.all(|part| part.unanswered || is_money_still_present(state, owner, part));
         drop(parts);
         state.change_retentions(owner, |retentions| {
             let parts = retentions.iter_mut().filter(|retention| is_part(retention));
@@ -101,7 +102,7 @@ pub(super) fn update_unanswered_flags(state: &mut State, payment: PaymentNo) {
 
 /// True if the account and the quota still have all of a retention's money, on top of what unanswered
 /// cancellations claim.
-fn is_there(state: &State, owner: PersonNo, retention: &Retention) -> bool {
+fn is_money_still_present(state: &State, owner: PersonNo, retention: &Retention) -> bool {
     retention.in_account <= state.persons[owner].unclaimed_balance(None, state.now)
         && retention
             .relation
@@ -142,7 +143,11 @@ pub(super) fn move_retained_to_account(state: &mut State, relation: RelationNo, 
 }
 
 /// The part of a released quota that a province's book must keep frozen, given the `amount` that is retained.
-pub(super) fn still_frozen(state: &State, relation: RelationNo, amount: Fen) -> Option<Box<Retained>> {
+pub(super) fn retained_part_of_release(
+    state: &State,
+    relation: RelationNo,
+    amount: Fen,
+) -> Option<Box<Retained>> {
     let donor = state.relations[relation].donor;
     if state.rule_level() < level::RELEASE_NAMES_RETAINED
         || amount.is_zero()
@@ -157,7 +162,7 @@ pub(super) fn still_frozen(state: &State, relation: RelationNo, amount: Fen) -> 
 }
 
 /// Refuses to take back quota that an unanswered cancellation may need again (rule `retention-unanswered`).
-pub(super) fn ensure_may_take_back(state: &State, relation: RelationNo, amount: Fen) -> RuleResult<()> {
+pub(super) fn ensure_may_reduce_quota(state: &State, relation: RelationNo, amount: Fen) -> RuleResult<()> {
     let is_free =
         state.rule_level() < level::QUOTA_BOUNDS_UNDOING || amount <= state.unclaimed_quota(relation, None);
     ensure(is_free, Refusal::MoneyRetained)
@@ -171,7 +176,7 @@ pub(super) fn update_after_reduction(state: &mut State, relation: RelationNo, am
 }
 
 /// Ends the retentions of a refund, because its undoing takes the money.
-pub(super) fn end_for_undoing(state: &mut State, refund: RefundNo) {
+pub(super) fn end_for_undone_refund(state: &mut State, refund: RefundNo) {
     let now = state.now;
     for owner in retaining_persons(state, refund) {
         state.change_retentions(owner, |retentions| {
@@ -184,11 +189,11 @@ pub(super) fn end_for_undoing(state: &mut State, refund: RefundNo) {
 /// province.
 pub(super) fn ensure_none_retained(state: &State, person: PersonNo) -> RuleResult<()> {
     let has_money = state.persons[person].account.is_some_and(|account| !account.is_empty());
-    ensure(!has_money || last_end(state, person).is_none(), Refusal::MoneyRetained)
+    ensure(!has_money || retained_until(state, person).is_none(), Refusal::MoneyRetained)
 }
 
 /// The moment from which a person's account retains nothing.
-pub(super) fn last_end(state: &State, person: PersonNo) -> Option<Stamp> {
+pub(super) fn retained_until(state: &State, person: PersonNo) -> Option<Stamp> {
     state.persons[person].retentions(state.now).map(|retention| retention.until).max()
 }
 
@@ -197,11 +202,11 @@ pub(super) fn due(state: &State, now: Stamp) -> impl Iterator<Item = PersonNo> {
     let schedule = &state.retentions_by_end;
     let over = schedule.range(..(now.plus_ms(1), RecordNo::MIN));
     let latest = schedule.range((now.plus_ms(MAX_RETENTION_MS), RecordNo::MIN)..);
-    over.chain(latest.filter(move |(until, _)| is_cut_short(*until, now))).map(|(_, person)| person)
+    over.chain(latest.filter(move |(until, _)| exceeds_max_duration(*until, now))).map(|(_, person)| person)
 }
 
 /// Removes retentions that are over, and tells provinces what they can debit now. Ticks call this.
-pub(super) fn end_due(state: &mut State, events: &mut Events) {
+pub(super) fn end_expired_retentions(state: &mut State, events: &mut Events) {
     let now = state.now;
     for _ in 0..RETENTIONS_PER_TICK {
         let Some(person) = due(state, now).next() else { return };

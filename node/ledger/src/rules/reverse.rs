@@ -3,7 +3,7 @@
 use super::hold::resolve;
 use super::refund::ensure_insured_may_refund;
 use super::refunding::{RefundWindow, refund_payment};
-use super::undo_refund::{Undoing, undo_refund};
+use super::undo_refund::{UndoReason, undo_refund};
 use super::{RuleResult, TransactionType, debt, done, ensure, invoice, retention};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Original, Outcome, Refusal};
@@ -41,8 +41,8 @@ impl TransactionType for Reverse {
 
         let mut refund_stays = false;
         let mut undone: Events = match first.outcome() {
-            Outcome::Done(events) => match reversible(&events).ok_or(Refusal::NotReversible)? {
-                Reversible::Paid(payment) => {
+            Outcome::Done(events) => match find_reversible_effect(&events).ok_or(Refusal::NotReversible)? {
+                ReversibleEffect::Paid(payment) => {
                     let payment = state.payments.find(payment).expect("payments are never deleted");
                     if matches!(caller, Caller::Person(_))
                         && state.rule_level() >= level::PREMIUM_REVERSAL_LIMIT
@@ -52,11 +52,11 @@ impl TransactionType for Reverse {
                     }
                     reverse_payment(state, payment, RefundWindow::Ignored)?.into_iter().collect()
                 }
-                Reversible::Held(hold) => reverse_hold(state, hold)?.into_iter().collect(),
-                Reversible::Refunded(refund) => {
+                ReversibleEffect::Held(hold) => reverse_hold(state, hold)?.into_iter().collect(),
+                ReversibleEffect::Refunded(refund) => {
                     let refund = state.refunds.find(refund).expect("refunds are never deleted");
                     if matches!(caller, Caller::Institution(_)) && !state.refunds[refund].undone {
-                        invoice::ensure_not_recovered_since(state, refund)?;
+                        invoice::ensure_no_later_recovery(state, refund)?;
                     }
                     let record = &state.refunds[refund];
                     let payment = &state.payments[record.payment];
@@ -70,7 +70,7 @@ impl TransactionType for Reverse {
                     let undone = if payment.is_cancelled() {
                         Events::new()
                     } else {
-                        undo_refund(state, caller, refund, Undoing::Reversal)?
+                        undo_refund(state, caller, refund, UndoReason::Reversal)?
                     };
                     // Nothing is undone if the payment was reversed or cancelled. Then its refund stays.
                     refund_stays = undone.is_empty();
@@ -149,7 +149,7 @@ fn reverse_hold(state: &mut State, hold: HoldId) -> RuleResult<Option<Event>> {
 }
 
 /// The effect of a request that can be reversed.
-enum Reversible {
+enum ReversibleEffect {
     Paid(PaymentId),
     Held(HoldId),
     Refunded(RefundId),
@@ -157,7 +157,7 @@ enum Reversible {
 
 /// Finds the reversible effect in a request's events. There is none if the request was itself a reversal, has
 /// set a debt, or was a revision, which only another revision can change.
-fn reversible(events: &[Event]) -> Option<Reversible> {
+fn find_reversible_effect(events: &[Event]) -> Option<ReversibleEffect> {
     if events.iter().any(|event| {
         matches!(
             event,
@@ -170,9 +170,9 @@ fn reversible(events: &[Event]) -> Option<Reversible> {
         return None;
     }
     events.iter().rev().find_map(|event| match event {
-        Event::Settled { payment, .. } => Some(Reversible::Paid(*payment)),
-        Event::SpendAuthorised { hold, .. } => Some(Reversible::Held(*hold)),
-        Event::Refunded { refund, .. } => Some(Reversible::Refunded(*refund)),
+        Event::Settled { payment, .. } => Some(ReversibleEffect::Paid(*payment)),
+        Event::SpendAuthorised { hold, .. } => Some(ReversibleEffect::Held(*hold)),
+        Event::Refunded { refund, .. } => Some(ReversibleEffect::Refunded(*refund)),
         _ => None,
     })
 }

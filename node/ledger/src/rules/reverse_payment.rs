@@ -6,7 +6,7 @@ use super::{RuleResult, TransactionType, ensure};
 use crate::command::Caller;
 use crate::decision::{Event, Original, Refusal};
 use crate::id::{Reference, RequestId};
-use crate::limits::MAX_REFERENCES;
+use crate::limits::MAX_PAYMENTS_PER_REFERENCE;
 use crate::state::{PaymentNo, State};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
@@ -42,7 +42,7 @@ impl TransactionType for ReversePayment {
         let was_reversed = payments.iter().any(|(payment, _)| state.payments[*payment].reversed);
         let is_unambiguous = second.is_none() && !(first.is_some() && was_reversed);
         // A full list may lack older payments.
-        ensure(is_unambiguous && payments.len() < MAX_REFERENCES, Refusal::ReferenceAmbiguous)?;
+        ensure(is_unambiguous && payments.len() < MAX_PAYMENTS_PER_REFERENCE, Refusal::ReferenceAmbiguous)?;
 
         let (payment, request) = first.unwrap_or(last);
         let undone = reverse_payment(state, payment, RefundWindow::Enforced)?;

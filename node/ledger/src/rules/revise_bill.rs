@@ -4,11 +4,11 @@
 //! The ledger compares that amount with the bill's last payment, and settles the difference with ordinary
 //! payments and refunds. So a bill has at most one payment that is not refunded in full.
 
-use super::insurer::Present;
+use super::insurer::CurrentInsurance;
 use super::pay::{self, Charge, Plan};
 use super::premium_bill::PremiumClaim;
 use super::refunding::{RefundWindow, refund_payment};
-use super::undo_refund::{Undoing, undo_refund};
+use super::undo_refund::{UndoReason, undo_refund};
 use super::{
     RuleResult, TransactionType, debt, done, ensure, invoice, is_payee_blocked, pay_premium, retention,
 };
@@ -72,7 +72,7 @@ impl TransactionType for ReviseBill {
             }
             let is_repeated = amount == standing.stated || amount == known.amount && !self.exact;
             ensure(known.revision > revision || is_repeated, Refusal::BillDiffers)?;
-            return done(revised(known.revision, standing));
+            return done(bill_revised_event(known.revision, standing));
         }
         self.ensure_changeable(state, issuer, standing)?;
 
@@ -80,8 +80,8 @@ impl TransactionType for ReviseBill {
         let next_payment = state.payments.next_number();
         let net = standing.net_of(amount);
         let mut events = match standing.last {
-            last if net > standing.net => self.raise(state, caller, last, net)?,
-            Some(last) => lower(state, last, net)?,
+            last if net > standing.net => self.raise_aid(state, caller, last, net)?,
+            Some(last) => lower_aid(state, last, net)?,
             None => Events::new(),
         };
 
@@ -92,9 +92,9 @@ impl TransactionType for ReviseBill {
         *state.revisions.get_or_default((issuer, bill)) =
             RevisionRecord { revision, amount, payment, replaced };
         if let (Some(former), Some(last)) = (standing.last, payment) {
-            debt::revise(state, former, last);
+            debt::update_after_revision(state, former, last);
         }
-        events.push(revised(revision, state.bill_aid(issuer, bill)));
+        events.push(bill_revised_event(revision, state.bill_aid(issuer, bill)));
         Ok(events)
     }
 }
@@ -109,7 +109,7 @@ impl ReviseBill {
     }
 
     /// The revision's kind of service, or the default for this kind of institution.
-    pub(crate) fn med_type_at(&self, kind: InstitutionKind) -> MedType {
+    pub(crate) fn med_type_or_default(&self, kind: InstitutionKind) -> MedType {
         self.med_type.unwrap_or(match kind {
             InstitutionKind::Pharmacy => MedType::PHARMACY,
             InstitutionKind::Hospital => MedType::OUTPATIENT,
@@ -171,12 +171,12 @@ impl ReviseBill {
 
     /// Raises the aid to `net`. Prefers to undo the last refund if that gives the amount, because its money
     /// is retained even after a relation has ended. Otherwise, a new payment replaces the last one.
-    fn raise(&self, state: &mut State, caller: &Caller, last: Option<PaymentNo>, net: Fen) -> RuleResult {
+    fn raise_aid(&self, state: &mut State, caller: &Caller, last: Option<PaymentNo>, net: Fen) -> RuleResult {
         let is_within_tariff =
             || self.premium_claim(state, caller).is_none_or(|claim| claim.check(state).is_ok());
         if let Some(refund) = last.and_then(|last| refund_to_undo(state, last, net))
             && (state.rule_level() < level::TARIFFS_BIND || is_within_tariff())
-            && let Ok(undone) = undo_refund(state, caller, refund, Undoing::Revision)
+            && let Ok(undone) = undo_refund(state, caller, refund, UndoReason::Revision)
         {
             return Ok(undone);
         }
@@ -227,7 +227,7 @@ impl ReviseBill {
         let standing = state.bill_aid(self.issuer(caller).ok_or(Refusal::NotPermitted)?, self.bill);
         let replaces = standing.last.filter(|last| !state.payments[*last].unrefunded().is_zero());
         let bill = match *caller {
-            Caller::Institution(institution) => self.personal_share(state, institution)?,
+            Caller::Institution(institution) => self.personal_share_charge(state, institution)?,
             _ => self.premium_charge(state, caller)?,
         };
         Ok(Charge {
@@ -252,14 +252,14 @@ impl ReviseBill {
         })
     }
 
-    fn personal_share(&self, state: &State, institution: Institution) -> RuleResult<Charge> {
+    fn personal_share_charge(&self, state: &State, institution: Institution) -> RuleResult<Charge> {
         let kind =
             state.institutions.get(institution).map_or(InstitutionKind::Hospital, |record| record.kind);
         let spend = Spend {
             beneficiary: self.beneficiary,
             credential: Credential { kind: CredentialKind::ElectronicCode, holder: self.beneficiary },
             institution,
-            med_type: self.med_type_at(kind),
+            med_type: self.med_type_or_default(kind),
             amount: self.amount,
             use_own_account: false,
             all_or_nothing: self.exact,
@@ -280,13 +280,13 @@ impl ReviseBill {
         // collect her premium.
         let is_waiting = state.rule_level() >= level::BINDINGS_KEEP_RELATIONS
             && premium == Premium::Resident
-            && Present::of(state, beneficiary).is_between_jobs();
+            && CurrentInsurance::of(state, beneficiary).is_between_jobs();
         let usage =
             pay_premium::usage(premium, if is_waiting { Insurance::Resident } else { person.insurance })?;
         let home = state.home_area(beneficiary);
         let insures = home == area || person.is_provisional() && home.province() == area.province();
         ensure(insures || is_waiting, Refusal::PremiumNotEligible)?;
-        claim.check_new(state)?;
+        claim.check_for_new_payment(state)?;
         Ok(Charge {
             beneficiary,
             payee: Payee::Premium(premium, year),
@@ -304,7 +304,7 @@ impl ReviseBill {
 }
 
 /// Refunds the aid above `net`. The payment's cash goes with it, because a refund takes that first.
-fn lower(state: &mut State, last: PaymentNo, net: Fen) -> RuleResult {
+fn lower_aid(state: &mut State, last: PaymentNo, net: Fen) -> RuleResult {
     let paid = &state.payments[last];
     if paid.standing_aid() == net {
         return Ok(Events::new());
@@ -324,7 +324,7 @@ fn refund_to_undo(state: &State, last: PaymentNo, net: Fen) -> Option<RefundNo> 
     (fits && record.own.is_none() && record.recovery.is_none() && !paid.reversed).then_some(refund)
 }
 
-fn revised(revision: u32, BillAid { stated, net, .. }: BillAid) -> Event {
+fn bill_revised_event(revision: u32, BillAid { stated, net, .. }: BillAid) -> Event {
     Event::BillRevised {
         revision,
         aid: stated,

@@ -39,7 +39,7 @@ impl TransactionType for RevokeDeath {
         // From here on it must succeed.
         let record = &mut state.persons[person];
         record.status = record.status_before_death();
-        record.change_life(|life| life.death = None);
+        record.change_optional_details(|life| life.death = None);
         done(Event::DeathRevoked { person: id, status: record.status, file })
     }
 }

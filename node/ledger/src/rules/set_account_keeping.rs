@@ -5,7 +5,7 @@ use crate::command::{Caller, Keeping};
 use crate::decision::{Event, Refusal};
 use crate::id::Province;
 use crate::level;
-use crate::limits::{MAX_APPLICATION_SECONDS, MAX_POLICIES};
+use crate::limits::{MAX_APPLICATION_SECONDS, MAX_SETTING_VERSIONS};
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
@@ -46,10 +46,10 @@ impl TransactionType for SetAccountKeeping {
         let is_in_range = |seconds| (1..=MAX_APPLICATION_SECONDS).contains(&seconds);
         ensure(self.application_seconds.is_none_or(is_in_range), Refusal::PolicyOutOfRange)?;
         let record = state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?;
-        ensure(record.keeping.iter().flatten().count() < MAX_POLICIES, Refusal::PoliciesFull)?;
+        ensure(record.keeping.iter().flatten().count() < MAX_SETTING_VERSIONS, Refusal::PoliciesFull)?;
         // The API cannot tell `outside: false` from an omitted field, so the sender may have meant to change
         // only the seconds.
-        let before = record.keeping_at(effective);
+        let before = record.account_keeping_at(effective);
         let chooses_ledger = !outside && (before.outside || is_first_choice);
         let changes_seconds = self.application_seconds.is_some_and(|new| new != before.application_seconds);
         let is_chosen = state.rule_level() >= level::KEEPING_IS_CHOSEN;

@@ -4,7 +4,7 @@ use super::{RuleResult, TransactionType, done, ensure, require_unmerged_area};
 use crate::command::{AreaTerms, Caller};
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
-use crate::limits::MAX_POLICIES;
+use crate::limits::MAX_SETTING_VERSIONS;
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
@@ -29,7 +29,7 @@ impl TransactionType for SetAreaTerms {
         let &SetAreaTerms { area, effective, terms } = self;
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
         let record = require_unmerged_area(state, area)?;
-        ensure(record.terms.len() < MAX_POLICIES, Refusal::PoliciesFull)?;
+        ensure(record.terms.len() < MAX_SETTING_VERSIONS, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.
         add_version(&mut state.areas.get_or_default(area).terms, effective, terms);

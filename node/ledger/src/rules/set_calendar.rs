@@ -31,8 +31,8 @@ impl TransactionType for SetCalendar {
         let SetCalendar { year, holidays, workdays } = self;
         let current = state.calendars.get(*year).cloned().unwrap_or_default();
         let today = state.now.day();
-        let past_is_unchanged =
-            same_until(today, &current.holidays, holidays) && same_until(today, &current.workdays, workdays);
+        let past_is_unchanged = have_same_days_until(today, &current.holidays, holidays)
+            && have_same_days_until(today, &current.workdays, workdays);
         let takes_any_day = state.rule_level() >= level::PUBLISHED_CALENDARS;
         ensure(takes_any_day || past_is_unchanged, Refusal::EffectiveInPast)?;
         let is_valid = are_ascending_days_of(*year, holidays)
@@ -49,7 +49,7 @@ impl TransactionType for SetCalendar {
 }
 
 /// True if both lists have the same days up to today.
-fn same_until(today: Day, current: &[Day], wanted: &[Day]) -> bool {
+fn have_same_days_until(today: Day, current: &[Day], wanted: &[Day]) -> bool {
     let current = current.iter().filter(|day| **day <= today);
     current.eq(wanted.iter().filter(|day| **day <= today))
 }

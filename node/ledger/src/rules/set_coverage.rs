@@ -28,7 +28,7 @@ impl TransactionType for SetCoverage {
     }
 
     fn level(&self) -> u16 {
-        level::COVERAGE
+        level::UNCOVERED_QUOTAS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {
@@ -42,7 +42,7 @@ impl TransactionType for SetCoverage {
 
         // From here on the setting must succeed.
         let uncovered = (!covered).then_some(state.position);
-        state.persons[person].change_life(|life| life.uncovered = uncovered);
+        state.persons[person].change_optional_details(|life| life.uncovered = uncovered);
         done(Event::CoverageSet { person: id, area: state.account_area(person), covered })
     }
 }

@@ -1,7 +1,7 @@
 //! The donor sets the limits of direct aid.
 
 use super::{
-    RuleResult, TransactionType, acts_for_party, done, ensure, ensure_none, is_agency, why_suspended,
+    RuleResult, TransactionType, acts_for_party, done, ensure, ensure_no_refusal, is_agency, why_suspended,
 };
 use crate::command::{Caller, DirectLimits};
 use crate::decision::{Event, Refusal};
@@ -41,7 +41,7 @@ impl TransactionType for SetDirectLimits {
         let raises_limit = record.direct.as_ref().is_some_and(|direct| self.raises_limit(direct.limits));
         if raises_limit && state.rule_level() >= level::DONOR_STATUS_CHECKS {
             let cannot_give = state.persons[record.donor].why_cannot_give(&state.policy);
-            ensure_none(&[cannot_give, why_suspended(state, record.donor)])?;
+            ensure_no_refusal(&[cannot_give, why_suspended(state, record.donor)])?;
         }
         let is_usable = record.is_usable(&state.persons[record.donor], &state.persons[record.beneficiary]);
         ensure(is_usable, Refusal::RelationNotActive)?;

@@ -32,7 +32,7 @@ impl TransactionType for SetInsuranceStatus {
         ensure(record.status != status || record.is_provisional(), Refusal::StatusUnchanged)?;
 
         // From here on the setting must succeed.
-        insurer::record_gap_start(state, person, status);
+        insurer::record_job_gap_start(state, person, status);
         let record = &mut state.persons[person];
         record.confirm_enrolment();
         record.status = status;

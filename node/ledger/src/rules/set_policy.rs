@@ -3,7 +3,7 @@
 use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, Policy};
 use crate::decision::{Event, Refusal};
-use crate::limits::MAX_POLICIES;
+use crate::limits::MAX_SETTING_VERSIONS;
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
@@ -30,7 +30,7 @@ impl TransactionType for SetPolicy {
         let &SetPolicy { effective, policy } = self;
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
         ensure(policy.is_in_range(), Refusal::PolicyOutOfRange)?;
-        ensure(state.policies.len() < MAX_POLICIES, Refusal::PoliciesFull)?;
+        ensure(state.policies.len() < MAX_SETTING_VERSIONS, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.
         add_version(&mut state.policies, effective, policy);

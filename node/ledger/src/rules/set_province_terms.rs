@@ -4,7 +4,7 @@ use super::{RuleResult, TransactionType, done, ensure};
 use crate::command::{Caller, ProvinceTerms};
 use crate::decision::{Event, Refusal};
 use crate::id::Province;
-use crate::limits::MAX_POLICIES;
+use crate::limits::MAX_SETTING_VERSIONS;
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
@@ -29,7 +29,7 @@ impl TransactionType for SetProvinceTerms {
         let &SetProvinceTerms { province, effective, terms } = self;
         ensure(effective >= state.now, Refusal::EffectiveInPast)?;
         let record = state.provinces.get(province).ok_or(Refusal::ProvinceUnknown)?;
-        ensure(record.terms.len() < MAX_POLICIES, Refusal::PoliciesFull)?;
+        ensure(record.terms.len() < MAX_SETTING_VERSIONS, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.
         add_version(&mut state.provinces.get_or_default(province).terms, effective, terms);

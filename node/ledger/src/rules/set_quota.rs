@@ -1,8 +1,9 @@
 //! The donor sets or raises a quota (共济额度).
 
-use super::quota::{RaisedQuota, keeps_expiry, raise};
+use super::quota::{RaisedQuota, expires_no_earlier, raise};
 use super::{
-    RuleResult, TransactionType, acts_for_party, application, done, ensure, ensure_none, is_agency, offer,
+    RuleResult, TransactionType, acts_for_party, application, done, ensure, ensure_no_refusal, is_agency,
+    offer,
 };
 use crate::command::{Caller, Expiry, Policy};
 use crate::decision::{Event, Refusal};
@@ -48,7 +49,7 @@ impl TransactionType for SetQuota {
         ensure(!amount.is_zero(), Refusal::AmountZero)?;
         let relation = state.require_relation(id)?;
         let raise = Raise { relation, amount, expiry };
-        ensure_none(&[raise.check(state).err(), why_closed_now(state)])?;
+        ensure_no_refusal(&[raise.check(state).err(), why_closed_now(state)])?;
 
         let donor = state.relations[relation].donor;
         if state.is_externally_held(donor) {
@@ -82,7 +83,7 @@ impl Raise {
         let policy = &state.policy;
         let wallet = (!beneficiary.wallet_active).then_some(Refusal::WalletInactive);
         let overflow = record.why_cannot_add(amount);
-        ensure_none(&[
+        ensure_no_refusal(&[
             donor.why_cannot_act(),
             donor.why_cannot_give(policy),
             state.as_beneficiary(beneficiary).why_not_insured(),
@@ -94,7 +95,7 @@ impl Raise {
         ensure(state.is_open_between(donor.area, beneficiary.area), Refusal::AreaClosed)?;
 
         let terms = state.province_terms(donor.area.province());
-        let raises = donor.raises_on(state.now.day());
+        let raises = donor.quota_raises_on(state.now.day());
         let max_raises_per_day = max_raises_per_day(state, donor);
         ensure(max_raises_per_day == 0 || raises < max_raises_per_day, Refusal::RaisesExhausted)?;
         let amount_max = terms.raise_max.unwrap_or(policy.raise_max);
@@ -103,7 +104,7 @@ impl Raise {
             offer::ensure_capacity(state, relation)?;
         }
         ensure(expiry != Expiry::Keep || !record.is_expired(state.now), Refusal::QuotaExpired)?;
-        ensure(!policy.quotas_are_final || keeps_expiry(record.expires, expiry), Refusal::QuotaFinal)
+        ensure(!policy.quotas_are_final || expires_no_earlier(record.expires, expiry), Refusal::QuotaFinal)
     }
 
     /// Freezes available money. It becomes quota, or an offer if the policy requires that.
@@ -136,11 +137,11 @@ fn max_raises_per_day(state: &State, donor: &PersonRecord) -> u16 {
 
 /// The refusal if quotas cannot be set now.
 pub(super) fn why_closed_now(state: &State) -> Option<Refusal> {
-    is_closed_at(&state.policy, state.now).then_some(Refusal::ClosedHours)
+    is_in_closed_hours(&state.policy, state.now).then_some(Refusal::ClosedHours)
 }
 
 /// True if quotas cannot be set at this time of the day. These hours may include midnight.
-fn is_closed_at(policy: &Policy, now: Stamp) -> bool {
+fn is_in_closed_hours(policy: &Policy, now: Stamp) -> bool {
     let from = policy.closed_from_minute;
     let until = policy.closed_until_minute;
     let minute = now.minute();
@@ -149,5 +150,5 @@ fn is_closed_at(policy: &Policy, now: Stamp) -> bool {
 
 /// The first moment from this one on at which quotas can be set.
 pub(super) fn next_open_time(policy: &Policy, at: Stamp) -> Stamp {
-    if is_closed_at(policy, at) { at.next_at_minute(policy.closed_until_minute) } else { at }
+    if is_in_closed_hours(policy, at) { at.next_at_minute(policy.closed_until_minute) } else { at }
 }

@@ -27,7 +27,7 @@ impl TransactionType for SetRestrictions {
     }
 
     fn level(&self) -> u16 {
-        level::RESTRICTIONS
+        level::ACCESS_RESTRICTIONS
     }
 
     fn decide(&self, state: &mut State, _caller: &Caller) -> RuleResult {

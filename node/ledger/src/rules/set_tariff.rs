@@ -5,7 +5,7 @@ use crate::command::{Caller, Premium, Tariff};
 use crate::decision::{Event, Refusal};
 use crate::id::Area;
 use crate::level;
-use crate::limits::MAX_POLICIES;
+use crate::limits::MAX_SETTING_VERSIONS;
 use crate::stamp::Stamp;
 use crate::state::{State, add_version};
 use serde::{Deserialize, Serialize};
@@ -44,7 +44,7 @@ impl TransactionType for SetTariff {
         require_unmerged_area(state, area)?;
         let key = (area, premium, year);
         let versions = state.tariffs.get(key).map_or(0, |record| record.versions.len());
-        ensure(versions < MAX_POLICIES, Refusal::PoliciesFull)?;
+        ensure(versions < MAX_SETTING_VERSIONS, Refusal::PoliciesFull)?;
 
         // From here on the setting must succeed.
         add_version(&mut state.tariffs.get_or_default(key).versions, effective, tariff);

@@ -17,7 +17,7 @@ type TallyKey = (Month, Province, Province, Scope, Use);
 /// Counts a payment.
 pub(super) fn count_payment(state: &mut State, record: &PaymentRecord) {
     let legs = record.legs.iter().map(|leg| (leg, leg.amount));
-    post(state, record, legs, |tally| &mut tally.paid, Some(|tally| &mut tally.count));
+    add_legs_to_tallies(state, record, legs, |tally| &mut tally.paid, Some(|tally| &mut tally.count));
 }
 
 /// Counts the legs of a refund. `record` is the payment after the refund.
@@ -27,7 +27,7 @@ pub(super) fn count_refund(state: &mut State, record: &PaymentRecord, legs: &[Re
     let legs = legs.iter().map(|part| (&record.legs[usize::from(part.place)], part.amount));
     let count: Option<CountField> =
         if is_fully_refunded { Some(|tally| &mut tally.count_back) } else { None };
-    post(state, record, legs, |tally| &mut tally.refunded, count);
+    add_legs_to_tallies(state, record, legs, |tally| &mut tally.refunded, count);
 }
 
 /// Counts the undoing of a refund. `record` is the payment after the undoing. The money counts as paid again
@@ -41,7 +41,7 @@ pub(super) fn count_undoing(state: &mut State, record: &PaymentRecord, legs: &[R
     let count: Option<CountField> =
         if !legs.is_empty() && was_fully_refunded { Some(|tally| &mut tally.count) } else { None };
     let legs = legs.iter().map(|part| (&record.legs[usize::from(part.place)], part.amount));
-    post(state, record, legs, |tally| &mut tally.paid, count);
+    add_legs_to_tallies(state, record, legs, |tally| &mut tally.paid, count);
 }
 
 /// Selects a sum of a tally.
@@ -51,7 +51,7 @@ type CountField = fn(&mut TallyRecord) -> &mut u64;
 
 /// Adds the money of each leg to its tally. If the payment's count changes, this also adds one to the tally
 /// of [`count_key`].
-fn post<'r>(
+fn add_legs_to_tallies<'r>(
     state: &mut State,
     record: &'r PaymentRecord,
     legs: impl Iterator<Item = (&'r Leg, Fen)>,

@@ -39,7 +39,7 @@ impl TransactionType for TerminateInsurance {
         release::end_all_relations(state, person, ReleaseCause::Termination, &mut events);
         state.persons[person].status = InsuranceStatus::Terminated;
         let reason = if state.rule_level() >= level::TERMINATION_REASONS { Some(self.reason) } else { None };
-        state.persons[person].change_life(|life| life.termination = reason);
+        state.persons[person].change_optional_details(|life| life.termination = reason);
         state.persons[person].confirm_enrolment();
         events.push(Event::InsuranceTerminated { person: self.person });
         Ok(events)

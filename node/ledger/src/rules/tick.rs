@@ -8,12 +8,12 @@ use super::{
 use crate::command::Caller;
 use crate::decision::{Event, Events};
 use crate::limits::{
-    APPLICATIONS_PER_TICK, CASES_PER_TICK, HELD_LEGS_PER_TICK, HOLDS_PER_TICK, OFFERS_PER_TICK,
+    APPLICATIONS_PER_TICK, HELD_LEGS_PER_TICK, HOLDS_PER_TICK, OFFERS_PER_TICK, OVERDUE_STEPS_PER_TICK,
     PROPOSALS_PER_TICK, QUOTAS_PER_TICK, RELEASES_PER_STEP, REQUESTS_PER_TICK, RETENTIONS_PER_TICK,
 };
 use crate::money::Fen;
 use crate::stamp::Stamp;
-use crate::state::{Forgotten, HoldState, KeySet, OfferState, RecordNo, State, policy_at};
+use crate::state::{ForgottenAnswers, HoldState, KeySet, OfferState, RecordNo, State, policy_at};
 use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
@@ -40,10 +40,10 @@ impl TransactionType for Tick {
         return_offers(state, &mut events);
         lapse_applications(state, &mut events);
         time_out_holds(state, &mut events);
-        retention::end_due(state, &mut events);
+        retention::end_expired_retentions(state, &mut events);
         report_overdue_transfers(state, &mut events);
         continue_releases(state, &mut events);
-        changeover::continue_sweep(state, &mut events);
+        changeover::continue_direct_aid_sweep(state, &mut events);
         close_period::continue_closing(state, &mut events);
         events.push(Event::Ticked { forgotten });
         Ok(events)
@@ -63,7 +63,7 @@ fn is_due<R>(schedule: &KeySet<(Stamp, RecordNo<R>)>, now: Stamp) -> bool {
 /// Forgets expired request ids, and returns their number.
 fn forget_requests(state: &mut State) -> u32 {
     let cutoff = state.ledger_mut().forgotten_before_ms;
-    let Forgotten { count, newest } = state.requests.forget_expired(cutoff, REQUESTS_PER_TICK);
+    let ForgottenAnswers { count, newest } = state.requests.forget_expired(cutoff, REQUESTS_PER_TICK);
     if let Some(newest) = newest {
         state.past.forgotten_until_ms = state.past.forgotten_until_ms.max(newest.time_ms() + 1);
     }
@@ -86,7 +86,7 @@ fn expire_quotas(state: &mut State, events: &mut Events) {
 /// Reschedules the returns that lie too far in the future, and carries out those that are due.
 fn return_delayed_quotas(state: &mut State, events: &mut Events) {
     let too_late: Vec<_> =
-        delayed_return::returns_beyond_delay(state, state.now).take(QUOTAS_PER_TICK).collect();
+        delayed_return::returns_to_reschedule(state, state.now).take(QUOTAS_PER_TICK).collect();
     for (returns, donor) in too_late {
         delayed_return::reschedule_return(state, returns, donor);
     }
@@ -125,7 +125,7 @@ fn time_out_holds(state: &mut State, events: &mut Events) {
 }
 
 fn report_overdue_transfers(state: &mut State, events: &mut Events) {
-    for (at, case) in state.transfers_by_deadline.due(first_not_due(state.now), CASES_PER_TICK) {
+    for (at, case) in state.transfers_by_deadline.due(first_not_due(state.now), OVERDUE_STEPS_PER_TICK) {
         transfer::report_overdue(state, at, case, events);
     }
 }
@@ -140,7 +140,7 @@ fn continue_releases(state: &mut State, events: &mut Events) {
             break;
         }
         let person = state.persons.find(person).expect("every person in the index has a record");
-        released += release::continue_ending(state, person, events);
+        released += release::continue_ending_relations(state, person, events);
     }
 }
 
@@ -154,7 +154,7 @@ pub fn tick_due(state: &State, now: Stamp) -> bool {
         || is_due(&state.proposals_by_deadline, now)
         || is_due(&state.quotas_by_expiry, now)
         || state.returns.range(..first_not_due(now)).next().is_some()
-        || delayed_return::returns_beyond_delay(state, now).next().is_some()
+        || delayed_return::returns_to_reschedule(state, now).next().is_some()
         || is_due(&state.offers_by_return, now)
         || is_due(&state.applications_by_deadline, now)
         || is_due(&state.holds_by_expiry, now)
@@ -162,7 +162,7 @@ pub fn tick_due(state: &State, now: Stamp) -> bool {
         || is_due(&state.transfers_by_deadline, now)
         || !state.persons_releasing.is_empty()
         || changeover::changeover_due(state, now)
-        || changeover::is_sweep_due(state, now)
+        || changeover::is_direct_aid_sweep_due(state, now)
         || state.periods.get(ledger.clearing).is_some_and(|period| period.closed.is_none())
 }
 

@@ -5,7 +5,7 @@
 //! answer.
 
 use super::refunding::{RefundWindow, add_empty_refund, refund_payment};
-use super::undo_refund::{Undoing, undo_refund};
+use super::undo_refund::{UndoReason, undo_refund};
 use super::{RuleResult, TransactionType, invoice, owns_hold_or_payment, retention};
 use crate::command::{Caller, CancellationStep};
 use crate::decision::{Events, Refusal};
@@ -65,7 +65,7 @@ impl TransactionType for TrackCancellation {
         }
         if !is_cancelled {
             if let Some(refund) = cancellations.refund.take() {
-                events = undo_refund(state, caller, refund, Undoing::Reversal)?;
+                events = undo_refund(state, caller, refund, UndoReason::Reversal)?;
             }
         } else if !is_refunded {
             events.push(refund_payment(state, payment, None, RefundWindow::Enforced)?);

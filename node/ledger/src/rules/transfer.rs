@@ -42,7 +42,7 @@ pub(super) fn require_in_state(state: &State, case: CaseId, states: &[CaseState]
 }
 
 /// The person's case, if its balance has been sent and not received.
-pub(super) fn in_transit(state: &State, person: PersonNo) -> Option<CaseNo> {
+pub(super) fn case_in_transit(state: &State, person: PersonNo) -> Option<CaseNo> {
     state.persons[person].transfer.filter(|case| state.cases[*case].state == CaseState::Sent)
 }
 

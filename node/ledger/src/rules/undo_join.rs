@@ -7,7 +7,7 @@ use crate::decision::{Event, Refusal};
 use crate::id::{FileNumber, Person, Position};
 use crate::level;
 use crate::money::Fen;
-use crate::state::{Booked, LostId, PersonNo, Separation, State};
+use crate::state::{Booked, LostId, PersonNo, State, UndoneJoin};
 use alloc::vec::Vec;
 use core::iter::{once, successors};
 use serde::{Deserialize, Serialize};
@@ -33,7 +33,7 @@ impl TransactionType for UndoJoin {
     fn belongs_to(&self, state: &State, caller: &Caller) -> bool {
         let join = || last_join(state, state.find_person(self.person)?);
         let may_return =
-            |join: Separation| insures_area_or_pool(state, caller, state.persons[join.absorbed].area);
+            |join: UndoneJoin| insures_area_or_pool(state, caller, state.persons[join.absorbed].area);
         may_change_id(state, caller, self.person)
             && (*caller == Caller::National || join().is_none_or(may_return))
     }
@@ -79,19 +79,20 @@ impl TransactionType for UndoJoin {
     }
 }
 
-/// The last join in which this record was the survivor, as the `Separation` to store if this transaction
+/// The last join in which this record was the survivor, as the `UndoneJoin` to store if this transaction
 /// undoes it.
-fn last_join(state: &State, survivor: PersonNo) -> Option<Separation> {
+fn last_join(state: &State, survivor: PersonNo) -> Option<UndoneJoin> {
     state.persons[survivor].life().joined.iter().rev().find_map(|&absorbed| {
         let (joined, _) = state.persons[absorbed].life().joined_to.filter(|(_, to)| *to == survivor)?;
-        Some(Separation { absorbed, survivor, joined, undone: state.position })
+        Some(UndoneJoin { absorbed, survivor, joined, undone: state.position })
     })
 }
 
-fn separate(state: &mut State, join: Separation) {
+fn separate(state: &mut State, join: UndoneJoin) {
     let returning: Vec<PersonNo> = state.records_of(join.absorbed).collect();
-    state.persons[join.survivor].change_life(|life| life.joined.retain(|record| !returning.contains(record)));
-    state.persons[join.absorbed].change_life(|life| life.joined_to = None);
+    state.persons[join.survivor]
+        .change_optional_details(|life| life.joined.retain(|record| !returning.contains(record)));
+    state.persons[join.absorbed].change_optional_details(|life| life.joined_to = None);
     for record in [join.survivor, join.absorbed] {
         state.persons[record].change_id_history(|history| history.separations.push(join));
     }
@@ -99,7 +100,7 @@ fn separate(state: &mut State, join: Separation) {
 
 /// Gives the separated account the totals that match its history: its debits, and credits equal to those
 /// debits plus what it has spent. So later refunds of its payments cannot exceed its credits.
-fn restore_account_totals(state: &mut State, join: Separation) {
+fn restore_account_totals(state: &mut State, join: UndoneJoin) {
     if state.persons[join.absorbed].account.is_none() {
         return;
     }
@@ -138,6 +139,6 @@ fn restore_id(state: &mut State, person: PersonNo, id: Person) {
     }
     if state.current_id(person) != id {
         let position = state.position;
-        state.persons[person].change_life(|life| life.ids.push((position, id)));
+        state.persons[person].change_optional_details(|life| life.ids.push((position, id)));
     }
 }

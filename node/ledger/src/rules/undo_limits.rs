@@ -11,7 +11,7 @@ use crate::state::{Destination, RefundNo, RefundPart, RelationNo, State};
 
 /// True if the refund is less than a week old, or if each of its parts could be paid anew (rule
 /// `reversal-after-a-week`).
-pub(super) fn is_in_time(state: &State, caller: &Caller, number: RefundNo) -> bool {
+pub(super) fn is_recent_or_payable_anew(state: &State, caller: &Caller, number: RefundNo) -> bool {
     let refund = &state.refunds[number];
     if (refund.at..refund.at.plus_ms(MAX_RETENTION_MS)).contains(&state.now) {
         return true;
@@ -56,7 +56,7 @@ pub(super) fn is_in_time(state: &State, caller: &Caller, number: RefundNo) -> bo
 /// True unless undoing the refund would override a revision of its bill (rule `bill-revision`). On a revised
 /// bill, only a recovery or an unanswered cancellation can be undone, and only up to the amount of the latest
 /// revision.
-pub(super) fn is_within_revision(state: &State, caller: &Caller, number: RefundNo) -> bool {
+pub(super) fn revision_allows_undo(state: &State, caller: &Caller, number: RefundNo) -> bool {
     let refund = &state.refunds[number];
     let Some((issuer, bill)) = state.bill_of(refund.payment) else { return true };
     let Some(revision) = state.revisions.get((issuer, bill)) else { return true };

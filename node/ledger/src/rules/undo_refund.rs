@@ -3,7 +3,7 @@
 //!
 //! `Reverse`, `ReviseBill` and `TrackCancellation` share this module.
 
-use super::refunding::{leg_refunded, link_next_refund};
+use super::refunding::{leg_refunded_for_event, link_next_refund};
 use super::{
     RuleResult, ensure, invoice, is_payee_blocked, pay, post, quota, retention, tally, transfer, undo_limits,
 };
@@ -21,7 +21,7 @@ use alloc::vec::Vec;
 
 /// The reason for an undoing.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Undoing {
+pub(super) enum UndoReason {
     /// A request is reversed, or a cancellation is no longer in force.
     Reversal,
     Revision,
@@ -35,7 +35,7 @@ pub(super) fn undo_refund(
     state: &mut State,
     caller: &Caller,
     undoes: RefundNo,
-    why: Undoing,
+    why: UndoReason,
 ) -> RuleResult<Events> {
     let original = &state.refunds[undoes];
     let payment = original.payment;
@@ -49,9 +49,12 @@ pub(super) fn undo_refund(
     // Undoing a cancellation that never took effect gives the payee no new money (rule
     // `retention-unanswered`).
     let is_cancellation_void = state.rule_level() >= level::RETENTION && record.awaits_platform();
-    ensure(!is_blocked || is_cancellation_void || why == Undoing::Withdrawal, Refusal::InstitutionSuspended)?;
+    ensure(
+        !is_blocked || is_cancellation_void || why == UndoReason::Withdrawal,
+        Refusal::InstitutionSuspended,
+    )?;
     let revives_recovered_bill =
-        record.unrefunded().is_zero() && invoice::is_recovered_elsewhere(state, payment);
+        record.unrefunded().is_zero() && invoice::is_other_payment_recovered(state, payment);
     ensure(!revives_recovered_bill, Refusal::ReversalImpossible)?;
     ensure(
         !is_paid_again(state, payment) && can_take_back(state, record, undoes),
@@ -59,8 +62,8 @@ pub(super) fn undo_refund(
     )?;
     if state.rule_level() >= level::QUOTA_BOUNDS_UNDOING {
         let is_allowed = is_within_quotas(state, record, undoes)
-            && undo_limits::is_in_time(state, caller, undoes)
-            && (why == Undoing::Revision || undo_limits::is_within_revision(state, caller, undoes));
+            && undo_limits::is_recent_or_payable_anew(state, caller, undoes)
+            && (why == UndoReason::Revision || undo_limits::revision_allows_undo(state, caller, undoes));
         ensure(is_allowed, Refusal::ReversalImpossible)?;
     }
 
@@ -72,17 +75,17 @@ pub(super) fn undo_refund(
         quota::expire(state, relation, &mut events);
     }
 
-    let sources: Vec<Source> =
+    let sources: Vec<TakeBackSource> =
         original.legs.iter().map(|part| source_of_leg(state, undoes, &record, part)).collect();
     for (part, source) in original.legs.iter().zip(&sources) {
-        if let Source::AccountAndQuota(relation, rest) = *source {
+        if let TakeBackSource::AccountAndQuota(relation, rest) = *source {
             events.push(release_remainder_to_account(state, relation, rest));
         }
-        if !matches!(source, Source::Quota(_)) {
+        if !matches!(source, TakeBackSource::Quota(_)) {
             state.reclaim(record.legs[usize::from(part.place)].relation, part.amount);
         }
     }
-    retention::end_for_undoing(state, undoes);
+    retention::end_for_undone_refund(state, undoes);
 
     // Take the money back, and correct the obligations between areas.
     let mut legs = Vec::with_capacity(original.legs.len());
@@ -106,11 +109,11 @@ pub(super) fn undo_refund(
         payment: state.payments.key(payment),
         amount: original.amount,
         cash: original.cash,
-        legs: legs.iter().map(|part| leg_refunded(state, &record, part)).collect(),
+        legs: legs.iter().map(|part| leg_refunded_for_event(state, &record, part)).collect(),
         own: own.map_or(Fen::ZERO, |part| part.amount),
     });
 
-    let record = reinstate(state, &original);
+    let record = reinstate_payment(state, &original);
     if !legs.is_empty() {
         tally::count_undoing(state, &record, &legs);
     }
@@ -150,7 +153,7 @@ fn is_paid_again(state: &State, payment: PaymentNo) -> bool {
 
 /// Subtracts a refund from the refunded amounts of its payment, which claims its premium or its bill again.
 /// Returns a copy of the changed payment.
-fn reinstate(state: &mut State, refund: &RefundRecord) -> PaymentRecord {
+fn reinstate_payment(state: &mut State, refund: &RefundRecord) -> PaymentRecord {
     let less = |refunded: Fen, amount| refunded.checked_sub(amount).expect("a refund is undone at most once");
     let record = &mut state.payments[refund.payment];
     record.cash_refunded = less(record.cash_refunded, refund.cash);
@@ -178,7 +181,7 @@ fn reinstate(state: &mut State, refund: &RefundRecord) -> PaymentRecord {
 
 /// The place from which one part of a refund is taken back.
 #[derive(Clone, Copy)]
-enum Source {
+enum TakeBackSource {
     Quota(RelationNo),
     /// The available balance.
     Account,
@@ -191,14 +194,19 @@ enum Source {
 
 /// The source of a donor's part. Once the relation has ended or the quota has expired, it is the account
 /// (rule `reversal-of-refund`).
-fn source_of_leg(state: &State, refund: RefundNo, record: &PaymentRecord, part: &RefundPart) -> Source {
+fn source_of_leg(
+    state: &State,
+    refund: RefundNo,
+    record: &PaymentRecord,
+    part: &RefundPart,
+) -> TakeBackSource {
     let relation = record.legs[usize::from(part.place)].relation;
     let quota = &state.relations[relation];
     if !matches!(part.to, Destination::Quota(_)) {
         return source_in_account(state, quota.donor, part);
     }
     if state.rule_level() < level::UNDO_AFTER_QUOTA_ENDED {
-        return Source::Quota(relation);
+        return TakeBackSource::Quota(relation);
     }
 
     let donor = &state.persons[quota.donor];
@@ -206,26 +214,26 @@ fn source_of_leg(state: &State, refund: RefundNo, record: &PaymentRecord, part: 
     let is_this_part =
         |retention: &&Retention| retention.refund == refund && retention.relation == Some(relation);
     match donor.retentions(state.now).find(is_this_part) {
-        None if is_open => Source::Quota(relation),
-        Some(retention) if is_open && retention.in_account.is_zero() => Source::Quota(relation),
+        None if is_open => TakeBackSource::Quota(relation),
+        Some(retention) if is_open && retention.in_account.is_zero() => TakeBackSource::Quota(relation),
         Some(retention)
             if quota.is_active() && !quota.is_expired(state.now) && !retention.in_quota.is_zero() =>
         {
-            Source::AccountAndQuota(relation, retention.in_quota)
+            TakeBackSource::AccountAndQuota(relation, retention.in_quota)
         }
-        None | Some(_) => Source::Account,
+        None | Some(_) => TakeBackSource::Account,
     }
 }
 
 /// The source of a part that did not go to a quota.
-fn source_in_account(state: &State, person: PersonNo, part: &RefundPart) -> Source {
-    match transfer::in_transit(state, state.owner(person)) {
+fn source_in_account(state: &State, person: PersonNo, part: &RefundPart) -> TakeBackSource {
+    match transfer::case_in_transit(state, state.owner(person)) {
         Some(case)
             if part.to == Destination::Transit(case) && state.rule_level() >= level::UNDO_IN_TRANSIT =>
         {
-            Source::Transit(case)
+            TakeBackSource::Transit(case)
         }
-        _ => Source::Account,
+        _ => TakeBackSource::Account,
     }
 }
 
@@ -275,7 +283,7 @@ fn can_take_back(state: &State, record: &PaymentRecord, number: RefundNo) -> boo
         *sum = sum.checked_add(amount).expect("no more than the personal share");
     };
     if let Some(part) = &refund.own
-        && matches!(source_in_account(state, record.beneficiary, part), Source::Account)
+        && matches!(source_in_account(state, record.beneficiary, part), TakeBackSource::Account)
     {
         need(record.beneficiary, part.amount);
     }
@@ -292,15 +300,15 @@ fn can_take_back(state: &State, record: &PaymentRecord, number: RefundNo) -> boo
         }
         let unused = state.unclaimed_quota(relation, Some(number));
         match source_of_leg(state, number, record, part) {
-            Source::Quota(_) if !is_usable || quota.is_expired(state.now) || unused < part.amount => {
+            TakeBackSource::Quota(_) if !is_usable || quota.is_expired(state.now) || unused < part.amount => {
                 return false;
             }
-            Source::AccountAndQuota(_, rest) if unused < rest => return false,
-            Source::AccountAndQuota(_, rest) => {
+            TakeBackSource::AccountAndQuota(_, rest) if unused < rest => return false,
+            TakeBackSource::AccountAndQuota(_, rest) => {
                 need(quota.donor, part.amount.checked_sub(rest).expect("the rest is a share of the part"));
             }
-            Source::Account => need(quota.donor, part.amount),
-            Source::Quota(_) | Source::Transit(_) => {}
+            TakeBackSource::Account => need(quota.donor, part.amount),
+            TakeBackSource::Quota(_) | TakeBackSource::Transit(_) => {}
         }
     }
 
@@ -314,7 +322,7 @@ fn can_take_back(state: &State, record: &PaymentRecord, number: RefundNo) -> boo
 
     needed_by_account.into_iter().all(|(person, amount)| {
         let available = state.persons[person].unclaimed_balance(Some(number), state.now);
-        available >= amount && transfer::in_transit(state, person).is_none()
+        available >= amount && transfer::case_in_transit(state, person).is_none()
     })
 }
 
@@ -332,14 +340,15 @@ fn is_within_quotas(state: &State, record: &PaymentRecord, number: RefundNo) -> 
             return Sum::from(part.amount).plus(promised) <= Sum::from(direct.undo_headroom_in(month));
         }
         let from_quota = match source_of_leg(state, number, record, part) {
-            Source::Quota(_) => return true,
-            Source::AccountAndQuota(_, rest) => rest,
+            TakeBackSource::Quota(_) => return true,
+            TakeBackSource::AccountAndQuota(_, rest) => rest,
             _ if unswept.contains(&relation) => state.unclaimed_quota(relation, Some(number)),
-            Source::Account | Source::Transit(_) => Fen::ZERO,
+            TakeBackSource::Account | TakeBackSource::Transit(_) => Fen::ZERO,
         };
         let donor = &state.persons[state.owner(state.relations[relation].donor)];
-        let promised =
-            donor.unanswered(Some(number), state.now).filter(|other| other.relation == Some(relation));
+        let promised = donor
+            .unanswered_retentions(Some(number), state.now)
+            .filter(|other| other.relation == Some(relation));
         let needed = promised.fold(Sum::from(part.amount), |sum, other| sum.plus(other.in_account));
         needed <= state.reclaimable(relation).plus(from_quota)
     })
@@ -366,23 +375,23 @@ fn take_back(
     record: &PaymentRecord,
     paying_area: Area,
     person: PersonNo,
-    source: Source,
+    source: TakeBackSource,
     amount: Fen,
 ) -> Destination {
     let person = state.owner(person);
     let keeper = state.account_area(person);
     post::charge(state, paying_area, record.area, record.usage, amount);
     let from = match source {
-        Source::Quota(relation) => {
+        TakeBackSource::Quota(relation) => {
             state.persons[person].account_mut().spend_frozen(amount);
             state.relations[relation].spend(amount);
             Destination::Quota(keeper)
         }
-        Source::Account | Source::AccountAndQuota(..) => {
+        TakeBackSource::Account | TakeBackSource::AccountAndQuota(..) => {
             state.persons[person].account_mut().spend(amount);
             Destination::Account(keeper)
         }
-        Source::Transit(case) => {
+        TakeBackSource::Transit(case) => {
             transfer::remove_from_transit(state, case, amount, (paying_area, record.usage));
             return Destination::Transit(case);
         }

@@ -1,6 +1,6 @@
 //! The payee's agency withdraws a recovery, as after an appeal (rule `correction-withdrawal`).
 
-use super::undo_refund::{Undoing, undo_refund};
+use super::undo_refund::{UndoReason, undo_refund};
 use super::{RuleResult, TransactionType, debt, ensure, insures_area_or_pool, is_agency};
 use crate::command::Caller;
 use crate::decision::{Event, Events, Refusal};
@@ -49,7 +49,7 @@ impl TransactionType for WithdrawRecovery {
         // `undo_refund` changes nothing if it refuses.
         let undone = match state.is_taken_back(payment) {
             true => Err(Refusal::ReversalImpossible),
-            false => undo_refund(state, caller, number, Undoing::Withdrawal),
+            false => undo_refund(state, caller, number, UndoReason::Withdrawal),
         };
         let mut events = match (undone, state.payments[payment].payee) {
             (Ok(events), _) => events,

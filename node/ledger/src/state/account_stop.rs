@@ -23,19 +23,19 @@ impl PersonRecord {
 
     pub(crate) fn set_suspensions(&mut self, suspensions: Suspensions) {
         self.suspended = suspensions.person.map(Box::new);
-        self.change_life(|life| life.account_stop = suspensions.account.map(Box::new));
+        self.change_optional_details(|life| life.account_stop = suspensions.account.map(Box::new));
     }
 }
 
 impl State {
     /// The suspensions of a person and of the account.
     pub fn suspensions(&self, record: &PersonRecord) -> Suspensions {
-        self.suspensions_in(record, record.areas())
+        self.suspensions_given_areas(record, record.areas())
     }
 
     /// Before `level::KEEPER_STOPS_ACCOUNT`, an account stop was stored as the person's suspension. This
     /// reads it as a stop, and the next move stores it as one.
-    fn suspensions_in(&self, record: &PersonRecord, areas: Areas) -> Suspensions {
+    fn suspensions_given_areas(&self, record: &PersonRecord, areas: Areas) -> Suspensions {
         let stored = record.suspended.as_deref().copied();
         let has_moved = || {
             self.rule_level() >= level::SUSPENSIONS_KEEP_KIND
@@ -62,7 +62,7 @@ impl State {
     /// areas.
     pub(super) fn end_stop_after_move(&mut self, person: PersonNo, left: Areas) {
         let record = &self.persons[person];
-        let suspensions = self.suspensions_in(record, left);
+        let suspensions = self.suspensions_given_areas(record, left);
         let stays = record.paying_area().province() == left.account.province();
         self.persons[person]
             .set_suspensions(Suspensions { account: suspensions.account.filter(|_| stays), ..suspensions });

@@ -8,7 +8,7 @@
 //!
 //! Nothing is forgotten, because the feed must name the parties of an old event as they were then.
 
-use super::{IdHistory, Identity, LostId, PersonNo, PersonRecord, Separation, State};
+use super::{IdHistory, Identity, LostId, PersonNo, PersonRecord, State, UndoneJoin};
 use crate::codec;
 use crate::command::Caller;
 use crate::id::{Person, Position, RequestId};
@@ -40,7 +40,7 @@ impl PersonRecord {
     }
 
     /// The joins of this record that were undone.
-    pub(crate) fn separations(&self) -> &[Separation] {
+    pub(crate) fn separations(&self) -> &[UndoneJoin] {
         self.life().id_history.as_ref().map_or(&[], |history| &history.separations)
     }
 
@@ -51,7 +51,7 @@ impl PersonRecord {
 
     /// Records a correction of the ids or joins.
     pub(crate) fn change_id_history(&mut self, change: impl FnOnce(&mut IdHistory)) {
-        self.change_life(|life| change(life.id_history.get_or_insert_default()));
+        self.change_optional_details(|life| change(life.id_history.get_or_insert_default()));
     }
 }
 
@@ -63,16 +63,16 @@ impl State {
 
     /// The person to whom an id led before the transaction at this position.
     pub(crate) fn person_before(&self, id: Person, position: Position) -> Option<PersonNo> {
-        Some(self.owner_before(self.holder_before(id, position)?, position))
+        Some(self.surviving_record_before(self.record_with_id_before(id, position)?, position))
     }
 
     /// The record that has an id. It may be joined to another one.
     pub(crate) fn holder(&self, id: Person) -> Option<PersonNo> {
-        self.holder_before(id, Position::MAX)
+        self.record_with_id_before(id, Position::MAX)
     }
 
     /// The record that had an id before the transaction at this position.
-    fn holder_before(&self, id: Person, position: Position) -> Option<PersonNo> {
+    fn record_with_id_before(&self, id: Person, position: Position) -> Option<PersonNo> {
         if let Some(record) = self.persons.find(id).filter(|record| !self.persons[*record].is_key_freed()) {
             return Some(record);
         }
@@ -98,12 +98,12 @@ impl State {
 
     /// The surviving record of a person: this one, or the one to which it was joined.
     pub fn owner(&self, record: PersonNo) -> PersonNo {
-        self.owner_before(record, Position::MAX)
+        self.surviving_record_before(record, Position::MAX)
     }
 
     /// The owner of a record before the transaction at this position. The audit also calls this on corrupt
     /// states, so it follows only joins in ascending order, and cannot loop.
-    pub(crate) fn owner_before(&self, record: PersonNo, position: Position) -> PersonNo {
+    pub(crate) fn surviving_record_before(&self, record: PersonNo, position: Position) -> PersonNo {
         let joined = |record| self.join_before(record, position);
         let joins = successors(joined(record), |(at, to)| joined(*to).filter(|(later, _)| later > at));
         joins.last().map_or(record, |(_, owner)| owner)
@@ -114,7 +114,7 @@ impl State {
     fn join_before(&self, record: PersonNo, position: Position) -> Option<(Position, PersonNo)> {
         let person = &self.persons[record];
         person.life().joined_to.filter(|(at, _)| *at < position).or_else(|| {
-            let lasted = |join: &&Separation| join.joined < position && position <= join.undone;
+            let lasted = |join: &&UndoneJoin| join.joined < position && position <= join.undone;
             let undone = person.separations().iter().filter(|join| join.absorbed == record).find(lasted)?;
             Some((undone.joined, undone.survivor))
         })
@@ -127,7 +127,7 @@ impl State {
 
     /// The id of a record's owner before the transaction at this position.
     pub(crate) fn id_before(&self, record: PersonNo, position: Position) -> Person {
-        self.own_id_before(self.owner_before(record, position), position)
+        self.own_id_before(self.surviving_record_before(record, position), position)
     }
 
     /// The latest id of this record itself before a position, ignoring joins.
@@ -153,7 +153,7 @@ impl State {
         while let Some(&record) = records.get(next) {
             let separated = self.persons[record].separations().iter().map(|join| join.absorbed);
             for other in self.records_of(record).chain(separated) {
-                if !records.contains(&other) && self.owner_before(other, position) == person {
+                if !records.contains(&other) && self.surviving_record_before(other, position) == person {
                     records.push(other);
                 }
             }

@@ -7,7 +7,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 /// Subtracts `others` from an amount, saturating at zero.
-fn less(amount: Fen, others: impl Iterator<Item = Fen>) -> Fen {
+fn saturating_sub_all(amount: Fen, others: impl Iterator<Item = Fen>) -> Fen {
     others.fold(amount, |left, other| left.checked_sub(other).unwrap_or_default())
 }
 
@@ -28,7 +28,7 @@ impl PersonRecord {
 
     /// The available money that may leave the ledger, by a debit or a payout.
     pub fn removable_balance(&self, now: Stamp) -> Fen {
-        less(self.available(), self.retentions(now).map(|retention| retention.in_account))
+        saturating_sub_all(self.available(), self.retentions(now).map(|retention| retention.in_account))
     }
 
     /// The available money that may be spent or frozen.
@@ -39,11 +39,14 @@ impl PersonRecord {
     /// The available money, less what unanswered cancellations retain. The retention of the refund being
     /// `undone` is not subtracted.
     pub(crate) fn unclaimed_balance(&self, undone: Option<RefundNo>, now: Stamp) -> Fen {
-        less(self.available(), self.unanswered(undone, now).map(|retention| retention.in_account))
+        saturating_sub_all(
+            self.available(),
+            self.unanswered_retentions(undone, now).map(|retention| retention.in_account),
+        )
     }
 
     /// The retentions of unanswered cancellations, except those of the refund `except`.
-    pub(crate) fn unanswered(
+    pub(crate) fn unanswered_retentions(
         &self,
         except: Option<RefundNo>,
         now: Stamp,
@@ -57,16 +60,16 @@ impl State {
     /// `undone` is not subtracted.
     pub(crate) fn unclaimed_quota(&self, relation: RelationNo, undone: Option<RefundNo>) -> Fen {
         let quota = &self.relations[relation];
-        let unanswered = self.persons[quota.donor].unanswered(undone, self.now);
+        let unanswered = self.persons[quota.donor].unanswered_retentions(undone, self.now);
         let needed = unanswered.filter(|retention| retention.relation == Some(relation));
-        less(quota.unused, needed.map(|retention| retention.in_quota))
+        saturating_sub_all(quota.unused, needed.map(|retention| retention.in_quota))
     }
 
     /// Changes the retentions of a person, and their schedule.
     pub(crate) fn change_retentions(&mut self, person: PersonNo, change: impl FnOnce(&mut Vec<Retention>)) {
         let record = &mut self.persons[person];
         let before = record.retention_ends();
-        record.change_life(|life| {
+        record.change_optional_details(|life| {
             let mut retentions = life.retentions.take().unwrap_or_default();
             change(&mut retentions);
             life.retentions = (!retentions.is_empty()).then_some(retentions);

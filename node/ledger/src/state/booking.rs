@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 /// The prefix of a bridge's references. A bridge's debits count as the book's even while the ledger keeps the
 /// accounts, because it makes some just before a changeover and just after the accounts return to the ledger.
-const BRIDGE_PREFIX: &str = "gongji:";
+const BRIDGE_REFERENCE_PREFIX: &str = "gongji:";
 
 /// The key of a booking within its area.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -120,7 +120,7 @@ impl State {
     fn is_in_book(&self, booking: BookingNo) -> bool {
         let (area, name) = self.bookings.key(booking);
         let record = &self.bookings[booking];
-        matches!(name, BookingKey::Reference(reference) if reference.as_str().starts_with(BRIDGE_PREFIX))
+        matches!(name, BookingKey::Reference(reference) if reference.as_str().starts_with(BRIDGE_REFERENCE_PREFIX))
             || self.was_externally_held(area, record.at, record.position)
     }
 

@@ -17,7 +17,7 @@ pub struct IdHistory {
     /// The ids that the person has lost, the oldest first.
     pub lost: Vec<LostId>,
     /// The joins that were undone, with this record on either side.
-    pub separations: Vec<Separation>,
+    pub separations: Vec<UndoneJoin>,
 }
 
 /// An id that has stopped leading to a person.
@@ -33,7 +33,7 @@ pub struct LostId {
 
 /// A join that was undone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Separation {
+pub struct UndoneJoin {
     /// The record that was joined to the other one.
     pub absorbed: PersonNo,
     /// The surviving record.

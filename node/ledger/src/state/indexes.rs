@@ -51,18 +51,18 @@ impl State {
             if number == table { len.min(chunk * CHUNK_LEN)..len.min((chunk + 1) * CHUNK_LEN) } else { 0..0 }
         };
         IndexedRanges {
-            obligations: ranges(schema::OBLIGATIONS, self.obligations.len()),
-            persons: ranges(schema::PERSONS, self.persons.len()),
-            relations: ranges(schema::RELATIONS, self.relations.len()),
-            offers: ranges(schema::OFFERS, self.offers.len()),
-            holds: ranges(schema::HOLDS, self.holds.len()),
-            cases: ranges(schema::CASES, self.cases.len()),
+            obligations: ranges(schema::OBLIGATIONS_TABLE, self.obligations.len()),
+            persons: ranges(schema::PERSONS_TABLE, self.persons.len()),
+            relations: ranges(schema::RELATIONS_TABLE, self.relations.len()),
+            offers: ranges(schema::OFFERS_TABLE, self.offers.len()),
+            holds: ranges(schema::HOLDS_TABLE, self.holds.len()),
+            cases: ranges(schema::CASES_TABLE, self.cases.len()),
             bookings: ranges(schema::BOOKINGS, self.bookings.len()),
-            applications: ranges(schema::APPLICATIONS, self.applications.len()),
-            payments: ranges(schema::PAYMENTS, self.payments.len()),
-            refunds: ranges(schema::REFUNDS, self.refunds.len()),
-            institutions: ranges(schema::INSTITUTIONS, self.institutions.len()),
-            moves: ranges(schema::MOVES, self.moves.len()),
+            applications: ranges(schema::APPLICATIONS_TABLE, self.applications.len()),
+            payments: ranges(schema::PAYMENTS_TABLE, self.payments.len()),
+            refunds: ranges(schema::REFUNDS_TABLE, self.refunds.len()),
+            institutions: ranges(schema::INSTITUTIONS_TABLE, self.institutions.len()),
+            moves: ranges(schema::MOVES_TABLE, self.moves.len()),
         }
     }
 
@@ -73,50 +73,53 @@ impl State {
     pub(super) fn derive_index_keys(&self, ranges: IndexedRanges) -> Result<Vec<StoredKey>, DecodeError> {
         let mut keys = Vec::new();
         for (_, pair, _) in self.obligations.within(ranges.obligations) {
-            keys.push(stored_key(schema::OBLIGATIONS_BY_PAIR, *pair));
+            keys.push(stored_key(schema::OBLIGATIONS_BY_PAIR_INDEX, *pair));
         }
 
         for (institution, code, _) in self.institutions.within(ranges.institutions) {
             if let Some(province) = code.province() {
-                keys.push(stored_key(schema::INSTITUTIONS_BY_PROVINCE, (province, institution)));
+                keys.push(stored_key(schema::INSTITUTIONS_BY_PROVINCE_INDEX, (province, institution)));
             }
         }
 
         for (change, _, record) in self.moves.within(ranges.moves) {
-            keys.extend(record.keys(change).map(|key| stored_key(schema::MOVES_BY_AREA, key)));
+            keys.extend(record.keys(change).map(|key| stored_key(schema::MOVES_BY_AREA_INDEX, key)));
         }
 
         for (person, id, record) in self.persons.within(ranges.persons) {
             let areas = record.areas().distinct();
-            keys.extend(areas.map(|area| stored_key(schema::PERSONS_BY_AREA, (area, person))));
+            keys.extend(areas.map(|area| stored_key(schema::PERSONS_BY_AREA_INDEX, (area, person))));
             if record.has_id_corrections() {
-                keys.push(stored_key(schema::CORRECTED_PERSONS, person));
+                keys.push(stored_key(schema::CORRECTED_PERSONS_INDEX, person));
             }
             if record.releasing.is_some() {
-                keys.push(stored_key(schema::PERSONS_RELEASING, *id));
+                keys.push(stored_key(schema::PERSONS_RELEASING_INDEX, *id));
             }
             for until in record.retention_ends() {
-                keys.push(stored_key(schema::RETENTIONS_BY_END, (until, person)));
+                keys.push(stored_key(schema::RETENTIONS_BY_END_INDEX, (until, person)));
             }
         }
 
         for (relation, _, record) in self.relations.within(ranges.relations) {
             if matches!(record.state, RelationState::Proposed { .. } | RelationState::Active) {
-                keys.push(stored_key(schema::RELATIONS_BY_DONOR, (record.donor, relation)));
+                keys.push(stored_key(schema::RELATIONS_BY_DONOR_INDEX, (record.donor, relation)));
             }
             if let RelationState::Proposed { lapses, .. } = record.state {
-                keys.push(stored_key(schema::PROPOSALS_BY_BENEFICIARY, (record.beneficiary, relation)));
-                keys.push(stored_key(schema::PROPOSALS_BY_DEADLINE, (lapses, relation)));
+                keys.push(stored_key(schema::PROPOSALS_BY_BENEFICIARY_INDEX, (record.beneficiary, relation)));
+                keys.push(stored_key(schema::PROPOSALS_BY_DEADLINE_INDEX, (lapses, relation)));
             }
             if let Some(expires) = record.expires
                 && record.is_active()
                 && !record.swept
             {
-                keys.push(stored_key(schema::QUOTAS_BY_EXPIRY, (expires, relation)));
+                keys.push(stored_key(schema::QUOTAS_BY_EXPIRY_INDEX, (expires, relation)));
             }
             if record.end.is_some() {
-                keys.push(stored_key(schema::ENDED_BY_DONOR, (record.donor, Reverse(relation))));
-                keys.push(stored_key(schema::ENDED_BY_BENEFICIARY, (record.beneficiary, Reverse(relation))));
+                keys.push(stored_key(schema::ENDED_BY_DONOR_INDEX, (record.donor, Reverse(relation))));
+                keys.push(stored_key(
+                    schema::ENDED_BY_BENEFICIARY_INDEX,
+                    (record.beneficiary, Reverse(relation)),
+                ));
             }
         }
 
@@ -126,19 +129,19 @@ impl State {
                     return Err(DecodeError::Layout);
                 }
                 let donor = self.relations[record.relation].donor;
-                keys.push(stored_key(schema::OFFERS_BY_RETURN, (record.returns, offer)));
-                keys.push(stored_key(schema::OFFERS_BY_DONOR, (donor, record.returns, offer)));
+                keys.push(stored_key(schema::OFFERS_BY_RETURN_INDEX, (record.returns, offer)));
+                keys.push(stored_key(schema::OFFERS_BY_DONOR_INDEX, (donor, record.returns, offer)));
             }
         }
 
         for (hold, _, record) in self.holds.within(ranges.holds) {
             if record.state == HoldState::Held {
-                keys.push(stored_key(schema::HOLDS_BY_EXPIRY, (record.expires, hold)));
+                keys.push(stored_key(schema::HOLDS_BY_EXPIRY_INDEX, (record.expires, hold)));
             }
         }
 
         for (booking, _, record) in self.bookings.within(ranges.bookings) {
-            keys.push(stored_key(schema::BOOKINGS_BY_PERSON, (record.person, Reverse(booking))));
+            keys.push(stored_key(schema::BOOKINGS_BY_PERSON_INDEX, (record.person, Reverse(booking))));
         }
 
         for (application, _, record) in self.applications.within(ranges.applications) {
@@ -146,16 +149,16 @@ impl State {
                 return Err(DecodeError::Layout);
             }
             let donor = self.relations[record.relation].donor;
-            keys.push(stored_key(schema::APPLICATIONS_BY_DONOR, (donor, Reverse(application))));
+            keys.push(stored_key(schema::APPLICATIONS_BY_DONOR_INDEX, (donor, Reverse(application))));
             if record.state == ApplicationState::Open {
-                keys.push(stored_key(schema::APPLICATIONS_BY_DEADLINE, (record.lapses, application)));
-                keys.push(stored_key(schema::APPLICATIONS_BY_RELATION, (record.relation, application)));
+                keys.push(stored_key(schema::APPLICATIONS_BY_DEADLINE_INDEX, (record.lapses, application)));
+                keys.push(stored_key(schema::APPLICATIONS_BY_RELATION_INDEX, (record.relation, application)));
             }
         }
 
         for (payment, _, record) in self.payments.within(ranges.payments) {
             let parties = record.parties().into_iter();
-            keys.extend(parties.map(|party| stored_key(schema::PAYMENTS_BY_PARTY, (party, payment))));
+            keys.extend(parties.map(|party| stored_key(schema::PAYMENTS_BY_PARTY_INDEX, (party, payment))));
         }
 
         for (refund, _, record) in self.refunds.within(ranges.refunds) {
@@ -163,7 +166,7 @@ impl State {
                 return Err(DecodeError::Layout);
             }
             let parties = record.parties(&self.payments[record.payment]).into_iter();
-            keys.extend(parties.map(|party| stored_key(schema::REFUNDS_BY_PARTY, (party, refund))));
+            keys.extend(parties.map(|party| stored_key(schema::REFUNDS_BY_PARTY_INDEX, (party, refund))));
         }
 
         let mut deadlines = Vec::new();
@@ -173,7 +176,7 @@ impl State {
         // Two steps of a transfer may have the same deadline.
         deadlines.sort_unstable();
         deadlines.dedup();
-        keys.extend(deadlines.into_iter().map(|key| stored_key(schema::TRANSFERS_BY_DEADLINE, key)));
+        keys.extend(deadlines.into_iter().map(|key| stored_key(schema::TRANSFERS_BY_DEADLINE_INDEX, key)));
         Ok(keys)
     }
 

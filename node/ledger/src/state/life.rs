@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 /// The optional details of a person.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Life {
+pub struct OptionalDetails {
     /// The changes of the id, each with the position of its transaction, the oldest first (rule
     /// `correction-id`).
     pub ids: Vec<(Position, Person)>,
@@ -52,7 +52,7 @@ pub struct Life {
 }
 
 /// The details of a person who has none.
-pub(super) static EMPTY_LIFE: Life = Life {
+pub(super) static EMPTY_LIFE: OptionalDetails = OptionalDetails {
     ids: Vec::new(),
     joined: Vec::new(),
     raises: Vec::new(),

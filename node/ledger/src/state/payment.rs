@@ -323,7 +323,7 @@ impl RefundRecord {
     }
 
     /// The money of accounts: the donors' parts and the own one.
-    pub fn without_cash(&self) -> Fen {
+    pub fn amount_without_cash(&self) -> Fen {
         self.amount.checked_sub(self.cash).expect("cash is a part of the amount")
     }
 

@@ -25,7 +25,7 @@ impl State {
     };
 
     /// The number of indexes. Stored index keys are valid only for a program with the same indexes.
-    pub const INDEXES: usize = INDEX_SPECS.len();
+    pub const INDEX_COUNT: usize = INDEX_SPECS.len();
 
     /// The part with the ledger's own record.
     fn ledger_part(&self) -> Part {

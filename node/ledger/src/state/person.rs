@@ -1,7 +1,9 @@
 //! Insured persons and their accounts.
 
 use super::life::EMPTY_LIFE;
-use super::{Areas, CaseNo, GrantNo, Life, MoveNo, PaymentNo, RelationNo, Suspension, limit_usage};
+use super::{
+    Areas, CaseNo, GrantNo, MoveNo, OptionalDetails, PaymentNo, RelationNo, Suspension, limit_usage,
+};
 use crate::codec;
 use crate::command::{Insurance, InsuranceStatus, Policy};
 use crate::decision::{Refusal, ReleaseCause};
@@ -50,7 +52,7 @@ pub struct PersonRecord {
     pub moved: Option<MoveNo>,
     /// Later ids, the day of a death, and other optional details.
     #[serde(with = "codec::later")]
-    pub life: Option<Box<Life>>,
+    pub life: Option<Box<OptionalDetails>>,
 }
 
 /// The heads of a person's histories. Each history is a linked list, in which a record names the previous
@@ -163,12 +165,12 @@ impl PersonRecord {
     }
 
     /// The optional details of the person. They are empty for most persons.
-    pub fn life(&self) -> &Life {
+    pub fn life(&self) -> &OptionalDetails {
         self.life.as_deref().unwrap_or(&EMPTY_LIFE)
     }
 
     /// Changes the optional details. Empty details are not stored.
-    pub(crate) fn change_life(&mut self, change: impl FnOnce(&mut Life)) {
+    pub(crate) fn change_optional_details(&mut self, change: impl FnOnce(&mut OptionalDetails)) {
         let mut life = self.life.take().map(|life| *life).unwrap_or_default();
         change(&mut life);
         self.life = (life != EMPTY_LIFE).then(|| Box::new(life));
@@ -183,7 +185,7 @@ impl PersonRecord {
     /// Marks a provisional enrolment as confirmed by the insuring province.
     pub(crate) fn confirm_enrolment(&mut self) {
         if self.is_provisional() {
-            self.change_life(|life| life.provisional = None);
+            self.change_optional_details(|life| life.provisional = None);
         }
     }
 
@@ -194,7 +196,7 @@ impl PersonRecord {
     }
 
     /// The number of times that the person has set or raised a quota on this day.
-    pub(crate) fn raises_on(&self, day: Day) -> u16 {
+    pub(crate) fn quota_raises_on(&self, day: Day) -> u16 {
         self.account.map_or(0, |account| {
             limit_usage::usage_in(day, (account.raised_on, account.raises), &self.life().raises)
         })
@@ -203,7 +205,7 @@ impl PersonRecord {
     /// Counts that the person sets or raises a quota today. With a `first_open_month`, the counts of other
     /// days are kept until their month is closed.
     pub(crate) fn count_raise(&mut self, today: Day, first_open_month: Option<Month>) {
-        let count = self.raises_on(today).saturating_add(1);
+        let count = self.quota_raises_on(today).saturating_add(1);
         let account = self.account_mut();
         let previous_day = core::mem::replace(&mut account.raised_on, today);
         let previous_count = core::mem::replace(&mut account.raises, count);
@@ -212,7 +214,7 @@ impl PersonRecord {
             && previous_day != today
         {
             let can_recur = |day: Day| day.month() >= first_open_month;
-            self.change_life(|life| {
+            self.change_optional_details(|life| {
                 limit_usage::switch_period(
                     &mut life.raises,
                     (previous_day, previous_count),

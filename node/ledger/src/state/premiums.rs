@@ -5,7 +5,7 @@ use crate::command::Premium;
 use alloc::vec::Vec;
 
 /// A record of a person, a kind of premium, and a year.
-type Key = (PersonNo, Premium, u16);
+type PremiumKey = (PersonNo, Premium, u16);
 
 impl State {
     /// The payments of a premium that are not refunded in full, under all records of the person.
@@ -27,7 +27,7 @@ impl State {
     }
 
     /// Records a payment of a premium, unless it is recorded already.
-    pub(crate) fn add_premium(&mut self, key: Key, payment: PaymentNo) {
+    pub(crate) fn add_premium(&mut self, key: PremiumKey, payment: PaymentNo) {
         if self.further_premiums.get(key).is_some_and(|further| further.contains(&payment)) {
             return;
         }
@@ -38,7 +38,7 @@ impl State {
     }
 
     /// Notes that a payment is refunded in full.
-    pub(crate) fn remove_premium(&mut self, key: Key, payment: PaymentNo) {
+    pub(crate) fn remove_premium(&mut self, key: PremiumKey, payment: PaymentNo) {
         if self.premiums.get(key) == Some(payment) {
             return self.premiums.remove(key);
         }

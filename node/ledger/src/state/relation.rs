@@ -162,13 +162,13 @@ impl Direct {
     pub(crate) fn note_limit(&mut self, month: Month) {
         let limit = self.limits.month_max.unwrap_or(Fen::MAX);
         let new = MonthlyLimitUsage { month, highest: limit, spent: self.spent_in(month) };
-        match self.bound_mut(month) {
+        match self.limit_usage_mut(month) {
             Some(bound) => bound.highest = bound.highest.max(limit),
             None => self.bounds.get_or_insert_default().push(new),
         }
     }
 
-    fn bound_mut(&mut self, month: Month) -> Option<&mut MonthlyLimitUsage> {
+    fn limit_usage_mut(&mut self, month: Month) -> Option<&mut MonthlyLimitUsage> {
         self.bounds.iter_mut().flatten().find(|bound| bound.month == month)
     }
 
@@ -178,8 +178,8 @@ impl Direct {
         bound.map_or(Fen::MAX, |bound| bound.highest.saturating_sub(bound.spent))
     }
 
-    fn change_bound(&mut self, month: Month, change: impl FnOnce(Fen) -> Fen) {
-        if let Some(bound) = self.bound_mut(month) {
+    fn change_limit_usage(&mut self, month: Month, change: impl FnOnce(Fen) -> Fen) {
+        if let Some(bound) = self.limit_usage_mut(month) {
             bound.spent = change(bound.spent);
         }
     }
@@ -189,7 +189,7 @@ impl Direct {
         if let Some(spent) = self.spent_in_mut(month) {
             *spent = change(*spent);
         }
-        self.change_bound(month, change);
+        self.change_limit_usage(month, change);
     }
 
     /// Makes `month` the current month. The usage of the previous one is kept, unless that month is closed.
@@ -252,7 +252,8 @@ impl State {
         if self.rule_level() < level::LIMITS_BOUND_UNDOING {
             return Fen::ZERO;
         }
-        let waiting = self.persons[self.owner(self.relations[relation].donor)].unanswered(except, self.now);
+        let waiting =
+            self.persons[self.owner(self.relations[relation].donor)].unanswered_retentions(except, self.now);
         let own = waiting.filter(|part| {
             part.relation == Some(relation)
                 && self.payments[self.refunds[part.refund].payment].authorised.month() == month
@@ -347,7 +348,7 @@ impl RelationRecord {
         let before = if direct.month == month { direct.spent } else { Fen::ZERO };
         direct.month = month;
         direct.spent = before.checked_add(amount).unwrap_or(Fen::MAX);
-        direct.change_bound(month, |spent| spent.checked_add(amount).unwrap_or(Fen::MAX));
+        direct.change_limit_usage(month, |spent| spent.checked_add(amount).unwrap_or(Fen::MAX));
     }
 
     /// Counts direct aid against the limit of the month of its payment again, after a refund was undone.

@@ -15,7 +15,7 @@ use core::ops::Range;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use tables::{
-    CHUNK_LEN, ChangeHasher, Chunks, Collection, HashIndex, MAX_FETCHED_CHUNKS, Part, Persistent, Sharded,
+    CHUNK_LEN, ChangeHasher, Chunks, Collection, HashIndex, MAX_FETCHED_CHUNKS, Part, Persistent, ShardedKey,
     Storage,
 };
 
@@ -30,7 +30,7 @@ const SHARD_SPAN_MS: u64 = 128;
 
 /// Nearly all ids that are looked up are recent. Sharding by time puts them into one shard, which stays in
 /// the CPU cache.
-impl Sharded for RequestId {
+impl ShardedKey for RequestId {
     fn shard(&self, _: u64) -> u64 {
         self.time_ms() / SHARD_SPAN_MS
     }
@@ -95,18 +95,18 @@ impl RequestRecord {
 }
 
 /// An answer with the request that it belongs to.
-type Remembered = (Identity, RequestRecord);
+type RememberedAnswer = (Identity, RequestRecord);
 /// The changes of a dry run, for rolling them back.
 #[derive(Clone, Debug)]
 struct UndoLog {
     /// The number of slots before the dry run.
     slot_count: usize,
     /// The changed slots with their old answers, in the order of the changes.
-    changes: Vec<(u32, Option<Remembered>)>,
+    changes: Vec<(u32, Option<RememberedAnswer>)>,
 }
 
 /// The answers that one tick has forgotten.
-pub(crate) struct Forgotten {
+pub(crate) struct ForgottenAnswers {
     pub(crate) count: usize,
     /// The id of the last one.
     pub(crate) newest: Option<RequestId>,
@@ -118,7 +118,7 @@ pub struct Requests {
     /// The slots in `answers`.
     index: HashIndex,
     /// The answers. Forgotten ones leave an empty slot.
-    answers: Chunks<Option<Remembered>>,
+    answers: Chunks<Option<RememberedAnswer>>,
     /// The free list. It may have stale entries for slots that are in use again. The lowest slot is used
     /// first, so that all nodes store the same bytes.
     free: BinaryHeap<Reverse<u32>>,
@@ -149,13 +149,13 @@ struct SecondBucket {
 }
 
 /// The answer in a slot that is in use.
-fn occupied(answers: &Chunks<Option<Remembered>>, slot: u32) -> &Remembered {
+fn answer_in_slot(answers: &Chunks<Option<RememberedAnswer>>, slot: u32) -> &RememberedAnswer {
     answers[slot as usize].as_ref().expect("the index names slots in use")
 }
 
 /// The identity of the request in a slot that is in use.
-fn identity_in(answers: &Chunks<Option<Remembered>>, slot: u32) -> Identity {
-    let (identity, _) = occupied(answers, slot);
+fn identity_in(answers: &Chunks<Option<RememberedAnswer>>, slot: u32) -> Identity {
+    let (identity, _) = answer_in_slot(answers, slot);
     *identity
 }
 
@@ -213,7 +213,7 @@ impl Requests {
     }
 
     /// Puts an answer into a slot, or empties it.
-    fn put(&mut self, slot: u32, answer: Option<Remembered>) {
+    fn put(&mut self, slot: u32, answer: Option<RememberedAnswer>) {
         let new_identity = answer.as_ref().map(|(identity, _)| *identity);
         self.answers.mark_changed(slot as usize);
         let old = core::mem::replace(self.answers.record_mut(slot as usize), answer);
@@ -243,7 +243,7 @@ impl Requests {
 
     /// The answer to this request.
     pub fn get(&self, identity: Identity) -> Option<&RequestRecord> {
-        let (_, record) = occupied(&self.answers, self.find(identity)?);
+        let (_, record) = answer_in_slot(&self.answers, self.find(identity)?);
         Some(record)
     }
 
@@ -285,7 +285,7 @@ impl Requests {
     /// expires late. It then delays the removal of newer ones, by one window at most.
     pub(crate) fn oldest_expired(&self, cutoff: u64) -> Option<Identity> {
         let (_, second) = self.by_second.first_key_value()?;
-        let mut answers = second.slots.iter().map(|slot| occupied(&self.answers, *slot));
+        let mut answers = second.slots.iter().map(|slot| answer_in_slot(&self.answers, *slot));
         let oldest =
             if second.sorted { answers.next_back() } else { answers.min_by_key(|(identity, _)| *identity) };
         let (identity, record) = oldest?;
@@ -317,8 +317,8 @@ impl Requests {
     }
 
     /// Forgets up to `limit` expired answers, the oldest first.
-    pub(crate) fn forget_expired(&mut self, cutoff: u64, limit: usize) -> Forgotten {
-        let mut forgotten = Forgotten { count: 0, newest: None };
+    pub(crate) fn forget_expired(&mut self, cutoff: u64, limit: usize) -> ForgottenAnswers {
+        let mut forgotten = ForgottenAnswers { count: 0, newest: None };
         while forgotten.count < limit {
             self.sort_oldest_second();
             let Some(identity @ (request, _)) = self.oldest_expired(cutoff) else { break };
@@ -349,7 +349,7 @@ impl Requests {
     }
 
     /// The answers in these slots.
-    pub(crate) fn within(&self, slots: Range<usize>) -> impl Iterator<Item = &Remembered> {
+    pub(crate) fn within(&self, slots: Range<usize>) -> impl Iterator<Item = &RememberedAnswer> {
         self.answers.prefetch(slots.clone());
         slots.filter_map(|slot| self.answers[slot].as_ref())
     }
@@ -413,7 +413,7 @@ impl Persistent for Requests {
     }
 
     fn check(_name: &[u8], value: &[u8]) -> Result<(), DecodeError> {
-        Chunks::<Option<Remembered>>::decode(value).map(drop)
+        Chunks::<Option<RememberedAnswer>>::decode(value).map(drop)
     }
 }
 
@@ -443,7 +443,7 @@ impl Collection for Requests {
     }
 
     fn needs_trim(&self) -> bool {
-        self.answers.fetched_count() > MAX_FETCHED_CHUNKS
+        self.answers.fetched_chunk_count() > MAX_FETCHED_CHUNKS
     }
 
     fn trim_fetched(&mut self) {

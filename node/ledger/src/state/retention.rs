@@ -30,12 +30,12 @@ pub struct Retention {
 impl Retention {
     /// True until its end, whether or not a tick has removed it since (rule `time-expiry`).
     pub(crate) fn is_in_force(&self, now: Stamp) -> bool {
-        now < self.until && !is_cut_short(self.until, now)
+        now < self.until && !exceeds_max_duration(self.until, now)
     }
 }
 
 /// True if a retention ends later than the maximum duration allows, because ledger time was set back. It then
 /// counts as ended.
-pub(crate) fn is_cut_short(until: Stamp, now: Stamp) -> bool {
+pub(crate) fn exceeds_max_duration(until: Stamp, now: Stamp) -> bool {
     until > now.plus_ms(MAX_RETENTION_MS)
 }

@@ -31,17 +31,17 @@ const fn table(number: u8, since: u16, field: &'static dyn AnyField) -> TableSpe
 pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(3, BEFORE_GENESIS, &Field(|s| &s.provinces, |s| &mut s.provinces)),
     table(4, BEFORE_GENESIS, &Field(|s| &s.areas, |s| &mut s.areas)),
-    table(INSTITUTIONS, BEFORE_GENESIS, &Field(|s| &s.institutions, |s| &mut s.institutions)),
-    table(PERSONS, BEFORE_GENESIS, &Field(|s| &s.persons, |s| &mut s.persons)),
-    table(RELATIONS, BEFORE_GENESIS, &Field(|s| &s.relations, |s| &mut s.relations)),
-    table(PAYMENTS, BEFORE_GENESIS, &Field(|s| &s.payments, |s| &mut s.payments)),
-    table(OBLIGATIONS, BEFORE_GENESIS, &Field(|s| &s.obligations, |s| &mut s.obligations)),
+    table(INSTITUTIONS_TABLE, BEFORE_GENESIS, &Field(|s| &s.institutions, |s| &mut s.institutions)),
+    table(PERSONS_TABLE, BEFORE_GENESIS, &Field(|s| &s.persons, |s| &mut s.persons)),
+    table(RELATIONS_TABLE, BEFORE_GENESIS, &Field(|s| &s.relations, |s| &mut s.relations)),
+    table(PAYMENTS_TABLE, BEFORE_GENESIS, &Field(|s| &s.payments, |s| &mut s.payments)),
+    table(OBLIGATIONS_TABLE, BEFORE_GENESIS, &Field(|s| &s.obligations, |s| &mut s.obligations)),
     table(super::REQUESTS_TABLE, BEFORE_GENESIS, &Field(|s| &s.requests, |s| &mut s.requests)),
-    table(OFFERS, BEFORE_GENESIS, &Field(|s| &s.offers, |s| &mut s.offers)),
-    table(HOLDS, BEFORE_GENESIS, &Field(|s| &s.holds, |s| &mut s.holds)),
+    table(OFFERS_TABLE, BEFORE_GENESIS, &Field(|s| &s.offers, |s| &mut s.offers)),
+    table(HOLDS_TABLE, BEFORE_GENESIS, &Field(|s| &s.holds, |s| &mut s.holds)),
     table(20, BEFORE_GENESIS, &Field(|s| &s.premiums, |s| &mut s.premiums)),
-    table(REFUNDS, BEFORE_GENESIS, &Field(|s| &s.refunds, |s| &mut s.refunds)),
-    table(CASES, BEFORE_GENESIS, &Field(|s| &s.cases, |s| &mut s.cases)),
+    table(REFUNDS_TABLE, BEFORE_GENESIS, &Field(|s| &s.refunds, |s| &mut s.refunds)),
+    table(CASES_TABLE, BEFORE_GENESIS, &Field(|s| &s.cases, |s| &mut s.cases)),
     table(25, BEFORE_GENESIS, &Field(|s| &s.calendars, |s| &mut s.calendars)),
     table(26, BEFORE_GENESIS, &Field(|s| &s.tariffs, |s| &mut s.tariffs)),
     table(27, BEFORE_GENESIS, &Field(|s| &s.periods, |s| &mut s.periods)),
@@ -55,66 +55,66 @@ pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(36, BEFORE_GENESIS, &Field(|s| &s.invoices, |s| &mut s.invoices)),
     table(37, BEFORE_GENESIS, &Field(|s| &s.grants, |s| &mut s.grants)),
     table(BOOKINGS, level::BOOKINGS, &Field(|s| &s.bookings, |s| &mut s.bookings)),
-    table(APPLICATIONS, level::EXTERNAL_ACCOUNTS, &Field(|s| &s.applications, |s| &mut s.applications)),
-    table(MOVES, level::MOVE_HISTORY, &Field(|s| &s.moves, |s| &mut s.moves)),
+    table(APPLICATIONS_TABLE, level::EXTERNAL_ACCOUNTS, &Field(|s| &s.applications, |s| &mut s.applications)),
+    table(MOVES_TABLE, level::MOVE_HISTORY, &Field(|s| &s.moves, |s| &mut s.moves)),
     table(41, level::ID_REPLACEMENT, &Field(|s| &s.aliases, |s| &mut s.aliases)),
     table(42, level::REORGANISATIONS, &Field(|s| &s.mergers, |s| &mut s.mergers)),
     table(43, level::SENDERS, &Field(|s| &s.submissions, |s| &mut s.submissions)),
     table(44, level::SENDERS, &Field(|s| &s.sender_keys, |s| &mut s.sender_keys)),
-    table(45, level::RESTRICTIONS, &Field(|s| &s.restrictions, |s| &mut s.restrictions)),
+    table(45, level::ACCESS_RESTRICTIONS, &Field(|s| &s.restrictions, |s| &mut s.restrictions)),
     table(46, level::BILL_REVISIONS, &Field(|s| &s.revisions, |s| &mut s.revisions)),
     table(47, level::EXPORT_REPORTS, &Field(|s| &s.exports, |s| &mut s.exports)),
     table(48, level::EXPORT_DIGESTS, &Field(|s| &s.export_files, |s| &mut s.export_files)),
     table(49, level::ACTIVATIONS, &Field(|s| &s.activations, |s| &mut s.activations)),
     table(50, level::PERSON_KEYS, &Field(|s| &s.person_keys, |s| &mut s.person_keys)),
-    table(51, level::CATCH_UP, &Field(|s| &s.lost_bills, |s| &mut s.lost_bills)),
+    table(51, level::RESTORE_CATCH_UP, &Field(|s| &s.lost_bills, |s| &mut s.lost_bills)),
     table(52, level::TARIFFS_BIND, &Field(|s| &s.further_premiums, |s| &mut s.further_premiums)),
     table(53, level::EXPORT_TABLES, &Field(|s| &s.export_reports, |s| &mut s.export_reports)),
     table(54, level::WITHDRAWALS, &Field(|s| &s.debts, |s| &mut s.debts)),
     table(55, level::WITHDRAWALS, &Field(|s| &s.debt_changes, |s| &mut s.debt_changes)),
     table(56, level::REVISION_REASONS, &Field(|s| &s.shortfalls, |s| &mut s.shortfalls)),
-    table(57, level::CHECKLISTS, &Field(|s| &s.program_reports, |s| &mut s.program_reports)),
-    table(58, level::CHECKLISTS, &Field(|s| &s.sums_reports, |s| &mut s.sums_reports)),
+    table(57, level::RESTORE_CHECKLISTS, &Field(|s| &s.program_reports, |s| &mut s.program_reports)),
+    table(58, level::RESTORE_CHECKLISTS, &Field(|s| &s.sums_reports, |s| &mut s.sums_reports)),
 ];
 
 // The numbers of the tables whose records are in indexes.
-pub(super) const INSTITUTIONS: u8 = 5;
-pub(super) const PERSONS: u8 = 6;
-pub(super) const RELATIONS: u8 = 7;
-pub(super) const PAYMENTS: u8 = 11;
-pub(super) const OBLIGATIONS: u8 = 12;
-pub(super) const OFFERS: u8 = 16;
-pub(super) const HOLDS: u8 = 18;
-pub(super) const REFUNDS: u8 = 21;
-pub(super) const CASES: u8 = 23;
+pub(super) const INSTITUTIONS_TABLE: u8 = 5;
+pub(super) const PERSONS_TABLE: u8 = 6;
+pub(super) const RELATIONS_TABLE: u8 = 7;
+pub(super) const PAYMENTS_TABLE: u8 = 11;
+pub(super) const OBLIGATIONS_TABLE: u8 = 12;
+pub(super) const OFFERS_TABLE: u8 = 16;
+pub(super) const HOLDS_TABLE: u8 = 18;
+pub(super) const REFUNDS_TABLE: u8 = 21;
+pub(super) const CASES_TABLE: u8 = 23;
 pub(super) const BOOKINGS: u8 = 38;
-pub(super) const APPLICATIONS: u8 = 39;
-pub(super) const MOVES: u8 = 40;
+pub(super) const APPLICATIONS_TABLE: u8 = 39;
+pub(super) const MOVES_TABLE: u8 = 40;
 
 // The numbers of the indexes.
-pub(super) const OBLIGATIONS_BY_PAIR: u8 = 64;
-pub(super) const RELATIONS_BY_DONOR: u8 = 65;
-pub(super) const PROPOSALS_BY_BENEFICIARY: u8 = 66;
-pub(super) const PROPOSALS_BY_DEADLINE: u8 = 67;
-pub(super) const QUOTAS_BY_EXPIRY: u8 = 68;
-pub(super) const OFFERS_BY_RETURN: u8 = 69;
-pub(super) const OFFERS_BY_DONOR: u8 = 70;
-pub(super) const HOLDS_BY_EXPIRY: u8 = 71;
-pub(super) const TRANSFERS_BY_DEADLINE: u8 = 72;
-pub(super) const PERSONS_RELEASING: u8 = 73;
-pub(super) const APPLICATIONS_BY_DEADLINE: u8 = 74;
-pub(super) const APPLICATIONS_BY_RELATION: u8 = 75;
-pub(super) const ENDED_BY_DONOR: u8 = 76;
-pub(super) const ENDED_BY_BENEFICIARY: u8 = 77;
-pub(super) const BOOKINGS_BY_PERSON: u8 = 78;
-pub(super) const APPLICATIONS_BY_DONOR: u8 = 79;
-pub(super) const RETENTIONS_BY_END: u8 = 80;
-pub(super) const PAYMENTS_BY_PARTY: u8 = 81;
-pub(super) const REFUNDS_BY_PARTY: u8 = 82;
-pub(super) const INSTITUTIONS_BY_PROVINCE: u8 = 83;
-pub(super) const PERSONS_BY_AREA: u8 = 84;
-pub(super) const MOVES_BY_AREA: u8 = 85;
-pub(super) const CORRECTED_PERSONS: u8 = 86;
+pub(super) const OBLIGATIONS_BY_PAIR_INDEX: u8 = 64;
+pub(super) const RELATIONS_BY_DONOR_INDEX: u8 = 65;
+pub(super) const PROPOSALS_BY_BENEFICIARY_INDEX: u8 = 66;
+pub(super) const PROPOSALS_BY_DEADLINE_INDEX: u8 = 67;
+pub(super) const QUOTAS_BY_EXPIRY_INDEX: u8 = 68;
+pub(super) const OFFERS_BY_RETURN_INDEX: u8 = 69;
+pub(super) const OFFERS_BY_DONOR_INDEX: u8 = 70;
+pub(super) const HOLDS_BY_EXPIRY_INDEX: u8 = 71;
+pub(super) const TRANSFERS_BY_DEADLINE_INDEX: u8 = 72;
+pub(super) const PERSONS_RELEASING_INDEX: u8 = 73;
+pub(super) const APPLICATIONS_BY_DEADLINE_INDEX: u8 = 74;
+pub(super) const APPLICATIONS_BY_RELATION_INDEX: u8 = 75;
+pub(super) const ENDED_BY_DONOR_INDEX: u8 = 76;
+pub(super) const ENDED_BY_BENEFICIARY_INDEX: u8 = 77;
+pub(super) const BOOKINGS_BY_PERSON_INDEX: u8 = 78;
+pub(super) const APPLICATIONS_BY_DONOR_INDEX: u8 = 79;
+pub(super) const RETENTIONS_BY_END_INDEX: u8 = 80;
+pub(super) const PAYMENTS_BY_PARTY_INDEX: u8 = 81;
+pub(super) const REFUNDS_BY_PARTY_INDEX: u8 = 82;
+pub(super) const INSTITUTIONS_BY_PROVINCE_INDEX: u8 = 83;
+pub(super) const PERSONS_BY_AREA_INDEX: u8 = 84;
+pub(super) const MOVES_BY_AREA_INDEX: u8 = 85;
+pub(super) const CORRECTED_PERSONS_INDEX: u8 = 86;
 
 /// An index of the state.
 pub(super) struct IndexSpec {
@@ -129,139 +129,139 @@ pub(super) struct IndexSpec {
 /// All indexes.
 pub(super) static INDEX_SPECS: &[IndexSpec] = &[
     IndexSpec {
-        number: OBLIGATIONS_BY_PAIR,
+        number: OBLIGATIONS_BY_PAIR_INDEX,
         name: "obligations_by_pair",
         get: |s| &s.obligations_by_pair,
         get_mut: |s| &mut s.obligations_by_pair,
     },
     IndexSpec {
-        number: RELATIONS_BY_DONOR,
+        number: RELATIONS_BY_DONOR_INDEX,
         name: "relations_by_donor",
         get: |s| &s.relations_by_donor,
         get_mut: |s| &mut s.relations_by_donor,
     },
     IndexSpec {
-        number: PROPOSALS_BY_BENEFICIARY,
+        number: PROPOSALS_BY_BENEFICIARY_INDEX,
         name: "proposals_by_beneficiary",
         get: |s| &s.proposals_by_beneficiary,
         get_mut: |s| &mut s.proposals_by_beneficiary,
     },
     IndexSpec {
-        number: PROPOSALS_BY_DEADLINE,
+        number: PROPOSALS_BY_DEADLINE_INDEX,
         name: "proposals_by_deadline",
         get: |s| &s.proposals_by_deadline,
         get_mut: |s| &mut s.proposals_by_deadline,
     },
     IndexSpec {
-        number: QUOTAS_BY_EXPIRY,
+        number: QUOTAS_BY_EXPIRY_INDEX,
         name: "quotas_by_expiry",
         get: |s| &s.quotas_by_expiry,
         get_mut: |s| &mut s.quotas_by_expiry,
     },
     IndexSpec {
-        number: OFFERS_BY_RETURN,
+        number: OFFERS_BY_RETURN_INDEX,
         name: "offers_by_return",
         get: |s| &s.offers_by_return,
         get_mut: |s| &mut s.offers_by_return,
     },
     IndexSpec {
-        number: OFFERS_BY_DONOR,
+        number: OFFERS_BY_DONOR_INDEX,
         name: "offers_by_donor",
         get: |s| &s.offers_by_donor,
         get_mut: |s| &mut s.offers_by_donor,
     },
     IndexSpec {
-        number: HOLDS_BY_EXPIRY,
+        number: HOLDS_BY_EXPIRY_INDEX,
         name: "holds_by_expiry",
         get: |s| &s.holds_by_expiry,
         get_mut: |s| &mut s.holds_by_expiry,
     },
     IndexSpec {
-        number: TRANSFERS_BY_DEADLINE,
+        number: TRANSFERS_BY_DEADLINE_INDEX,
         name: "transfers_by_deadline",
         get: |s| &s.transfers_by_deadline,
         get_mut: |s| &mut s.transfers_by_deadline,
     },
     IndexSpec {
-        number: PERSONS_RELEASING,
+        number: PERSONS_RELEASING_INDEX,
         name: "persons_releasing",
         get: |s| &s.persons_releasing,
         get_mut: |s| &mut s.persons_releasing,
     },
     IndexSpec {
-        number: APPLICATIONS_BY_DEADLINE,
+        number: APPLICATIONS_BY_DEADLINE_INDEX,
         name: "applications_by_deadline",
         get: |s| &s.applications_by_deadline,
         get_mut: |s| &mut s.applications_by_deadline,
     },
     IndexSpec {
-        number: APPLICATIONS_BY_RELATION,
+        number: APPLICATIONS_BY_RELATION_INDEX,
         name: "applications_by_relation",
         get: |s| &s.applications_by_relation,
         get_mut: |s| &mut s.applications_by_relation,
     },
     IndexSpec {
-        number: ENDED_BY_DONOR,
+        number: ENDED_BY_DONOR_INDEX,
         name: "ended_by_donor",
         get: |s| &s.ended_by_donor,
         get_mut: |s| &mut s.ended_by_donor,
     },
     IndexSpec {
-        number: ENDED_BY_BENEFICIARY,
+        number: ENDED_BY_BENEFICIARY_INDEX,
         name: "ended_by_beneficiary",
         get: |s| &s.ended_by_beneficiary,
         get_mut: |s| &mut s.ended_by_beneficiary,
     },
     IndexSpec {
-        number: BOOKINGS_BY_PERSON,
+        number: BOOKINGS_BY_PERSON_INDEX,
         name: "bookings_by_person",
         get: |s| &s.bookings_by_person,
         get_mut: |s| &mut s.bookings_by_person,
     },
     IndexSpec {
-        number: APPLICATIONS_BY_DONOR,
+        number: APPLICATIONS_BY_DONOR_INDEX,
         name: "applications_by_donor",
         get: |s| &s.applications_by_donor,
         get_mut: |s| &mut s.applications_by_donor,
     },
     IndexSpec {
-        number: RETENTIONS_BY_END,
+        number: RETENTIONS_BY_END_INDEX,
         name: "retentions_by_end",
         get: |s| &s.retentions_by_end,
         get_mut: |s| &mut s.retentions_by_end,
     },
     IndexSpec {
-        number: PAYMENTS_BY_PARTY,
+        number: PAYMENTS_BY_PARTY_INDEX,
         name: "payments_by_party",
         get: |s| &s.payments_by_party,
         get_mut: |s| &mut s.payments_by_party,
     },
     IndexSpec {
-        number: REFUNDS_BY_PARTY,
+        number: REFUNDS_BY_PARTY_INDEX,
         name: "refunds_by_party",
         get: |s| &s.refunds_by_party,
         get_mut: |s| &mut s.refunds_by_party,
     },
     IndexSpec {
-        number: INSTITUTIONS_BY_PROVINCE,
+        number: INSTITUTIONS_BY_PROVINCE_INDEX,
         name: "institutions_by_province",
         get: |s| &s.institutions_by_province,
         get_mut: |s| &mut s.institutions_by_province,
     },
     IndexSpec {
-        number: PERSONS_BY_AREA,
+        number: PERSONS_BY_AREA_INDEX,
         name: "persons_by_area",
         get: |s| &s.persons_by_area,
         get_mut: |s| &mut s.persons_by_area,
     },
     IndexSpec {
-        number: MOVES_BY_AREA,
+        number: MOVES_BY_AREA_INDEX,
         name: "moves_by_area",
         get: |s| &s.moves_by_area,
         get_mut: |s| &mut s.moves_by_area,
     },
     IndexSpec {
-        number: CORRECTED_PERSONS,
+        number: CORRECTED_PERSONS_INDEX,
         name: "corrected_persons",
         get: |s| &s.corrected_persons,
         get_mut: |s| &mut s.corrected_persons,

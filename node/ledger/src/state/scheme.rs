@@ -58,8 +58,8 @@ impl State {
     }
 
     /// True if the accounts of an area are externally held at this moment (rule `outside-changeover`).
-    pub fn holds_externally(&self, area: Area, at: Stamp) -> bool {
-        self.provinces.get(area.province()).is_some_and(|record| record.keeping_at(at).outside)
+    pub fn is_area_externally_held(&self, area: Area, at: Stamp) -> bool {
+        self.provinces.get(area.province()).is_some_and(|record| record.account_keeping_at(at).outside)
     }
 
     /// True if the accounts of an area were externally held for the transaction with this time and position.
@@ -76,22 +76,24 @@ impl State {
 
     /// True if the person's account is externally held now.
     pub(crate) fn is_externally_held(&self, person: PersonNo) -> bool {
-        self.persons[person].account.is_some_and(|account| self.holds_externally(account.area, self.now))
+        self.persons[person]
+            .account
+            .is_some_and(|account| self.is_area_externally_held(account.area, self.now))
     }
 
     /// True if the account's quotas do not pay, because the province's book does not cover them (rule
     /// `outside-coverage`).
     pub fn is_uncovered(&self, person: &PersonRecord) -> bool {
-        person.life().uncovered.is_some() && self.holds_externally(person.paying_area(), self.time())
+        person.life().uncovered.is_some() && self.is_area_externally_held(person.paying_area(), self.time())
     }
 
     /// True if a beneficiary may draw on a donor's account directly: the accounts belong to one province,
     /// which allows it, and the ledger keeps them (rules `direct-aid` and `outside-spending`).
-    pub(crate) fn allows_direct(&self, donor: &PersonRecord, beneficiary: &PersonRecord) -> bool {
+    pub(crate) fn allows_direct_aid(&self, donor: &PersonRecord, beneficiary: &PersonRecord) -> bool {
         let province = donor.paying_area().province();
         province == beneficiary.area.province()
             && self.province_terms(province).direct_aid
-            && !donor.account.is_some_and(|account| self.holds_externally(account.area, self.now))
+            && !donor.account.is_some_and(|account| self.is_area_externally_held(account.area, self.now))
     }
 }
 
@@ -153,7 +155,7 @@ pub struct ProvinceRecord {
     pub keeping: Option<Vec<(Stamp, Keeping)>>,
     /// The progress of the ticks that end its direct aid after a changeover, once they have begun.
     #[serde(with = "codec::later")]
-    pub direct_sweep: Option<DirectSweep>,
+    pub direct_sweep: Option<DirectAidSweep>,
     /// Its progress after restores (rule `restore-catch-up`).
     #[serde(with = "codec::later")]
     pub catch_up: Option<CatchUp>,
@@ -179,7 +181,7 @@ pub struct Moment {
 
 /// The progress of the search for a province's direct aid (rule `outside-direct-aid`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum DirectSweep {
+pub enum DirectAidSweep {
     /// This number of relations has been examined, from the oldest one on.
     Examined(u64),
     /// No direct aid is left.
@@ -188,7 +190,7 @@ pub enum DirectSweep {
 
 impl ProvinceRecord {
     /// The scope in force at this moment. Without one, it is narrow (rule `relation-kinship`).
-    pub fn scope_at(&self, at: Stamp) -> KinshipScope {
+    pub fn kinship_scope_at(&self, at: Stamp) -> KinshipScope {
         in_force(&self.scopes, at).unwrap_or(KinshipScope::Narrow)
     }
 
@@ -198,7 +200,7 @@ impl ProvinceRecord {
     }
 
     /// The setting of where the accounts are kept at this moment.
-    pub fn keeping_at(&self, at: Stamp) -> Keeping {
+    pub fn account_keeping_at(&self, at: Stamp) -> Keeping {
         self.keeping.as_deref().and_then(|versions| in_force(versions, at)).unwrap_or_default()
     }
 

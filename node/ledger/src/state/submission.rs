@@ -83,7 +83,7 @@ impl State {
 
     /// The submissions with a key, the newest first. They begin with `from`, or with the newest of all. There
     /// are none if `from` does not have this key.
-    pub fn submissions_with(
+    pub fn submissions_with_key(
         &self,
         key: SenderKey,
         from: Option<SubmissionNo>,

@@ -232,15 +232,15 @@ pub struct CaseId(pub Position);
 ///
 /// Both are padded with zeros.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct FileNumber([u8; FileNumber::OFFICIAL_BYTES]);
+pub struct FileNumber([u8; FileNumber::OFFICIAL_FORM_BYTES]);
 
 impl FileNumber {
-    const PLAIN_BYTES: usize = 24;
-    const OFFICIAL_BYTES: usize = 64;
+    const PLAIN_FORM_BYTES: usize = 24;
+    const OFFICIAL_FORM_BYTES: usize = 64;
 
     /// The file number, if it is well-formed.
     pub fn new(text: &str) -> Option<FileNumber> {
-        let is_plain = (1..=Self::PLAIN_BYTES).contains(&text.len())
+        let is_plain = (1..=Self::PLAIN_FORM_BYTES).contains(&text.len())
             && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
         if !is_plain && !Self::is_official(text) {
             return None;
@@ -274,8 +274,8 @@ impl FileNumber {
     }
 
     /// The bytes that are stored. The first byte tells the form, and so the length.
-    fn stored_bytes(bytes: &[u8; Self::OFFICIAL_BYTES]) -> &[u8] {
-        if bytes[0].is_ascii() { &bytes[..Self::PLAIN_BYTES] } else { bytes }
+    fn stored_bytes(bytes: &[u8; Self::OFFICIAL_FORM_BYTES]) -> &[u8] {
+        if bytes[0].is_ascii() { &bytes[..Self::PLAIN_FORM_BYTES] } else { bytes }
     }
 }
 
@@ -306,7 +306,7 @@ impl<'de> Deserialize<'de> for FileNumber {
             }
 
             fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<FileNumber, A::Error> {
-                let mut bytes = [0; FileNumber::OFFICIAL_BYTES];
+                let mut bytes = [0; FileNumber::OFFICIAL_FORM_BYTES];
                 let mut read = 0;
                 while read < FileNumber::stored_bytes(&bytes).len() {
                     bytes[read] = items.next_element()?.ok_or_else(|| Error::invalid_length(read, &self))?;
@@ -317,7 +317,7 @@ impl<'de> Deserialize<'de> for FileNumber {
                     .ok_or_else(|| Error::custom("not the form of a file number"))
             }
         }
-        deserializer.deserialize_tuple(FileNumber::OFFICIAL_BYTES, Bytes)
+        deserializer.deserialize_tuple(FileNumber::OFFICIAL_FORM_BYTES, Bytes)
     }
 }
 

@@ -27,10 +27,10 @@ pub const HOLDS_PER_TICK: usize = 1_000;
 pub const HELD_LEGS_PER_TICK: usize = 4_096;
 
 /// Overdue steps of transfers that one tick reports.
-pub const CASES_PER_TICK: usize = 1_000;
+pub const OVERDUE_STEPS_PER_TICK: usize = 1_000;
 
 /// Relations that one tick examines for direct aid that a changeover has ended.
-pub const RELATIONS_PER_TICK: usize = 1_000;
+pub const SWEPT_RELATIONS_PER_TICK: usize = 1_000;
 
 /// Relations and proposals of one person that one transaction or tick ends.
 pub const RELEASES_PER_STEP: usize = 256;
@@ -57,7 +57,7 @@ pub const MAX_APPLICATION_SECONDS: u32 = 86_400;
 pub const MAX_MOVES_FOLLOWED: usize = 16;
 
 /// The most changes of a person's id and joined records together.
-pub const MAX_IDS: usize = 32;
+pub const MAX_ID_CHANGES: usize = 32;
 
 /// Refunds of one payment that are searched for a recovery. The bill of a payment with more is not paid
 /// again.
@@ -76,11 +76,11 @@ pub const MAX_USAGE_PERIODS: usize = 12;
 pub const MAX_LAST_BILL_DAYS: u16 = 365;
 
 /// The most relations of a donor that the hint for a refused debit examines.
-pub const MAX_FROZEN_RELATIONS: usize = 256;
+pub const MAX_RELATIONS_FOR_HINT: usize = 256;
 
 /// The most payments that are indexed under one reference. Only the newest ones are kept, so a reference with
 /// a full list is refused as ambiguous.
-pub const MAX_REFERENCES: usize = 16;
+pub const MAX_PAYMENTS_PER_REFERENCE: usize = 16;
 
 /// The most cancellations that a payment records. A new one replaces one that is not in force.
 pub const MAX_CANCELLATIONS: usize = 16;
@@ -126,7 +126,7 @@ pub const WORKING_DAY_SEARCH_DAYS: usize = 400;
 pub const MAX_OPENINGS: usize = 256;
 
 /// Versions of the policy, of a scope or of a tariff. None is removed.
-pub const MAX_POLICIES: usize = 256;
+pub const MAX_SETTING_VERSIONS: usize = 256;
 
 /// The shortest time for which request ids are remembered, in milliseconds.
 pub const MIN_REQUEST_WINDOW_MS: u64 = 1_000;

@@ -59,11 +59,11 @@ impl SenderKey {
 /// The senders of the transactions in a log entry, run-length encoded. Transactions behind the last run have
 /// none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Senders(Vec<Run>);
+pub struct Senders(Vec<SenderRun>);
 
 /// Consecutive transactions with the same sender.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Run {
+struct SenderRun {
     count: u32,
     sender: Option<Sender>,
 }
@@ -80,7 +80,7 @@ impl Senders {
         match self.0.last_mut() {
             _ if count == 0 => {}
             Some(last) if last.sender == sender => last.count = last.count.saturating_add(count),
-            _ => self.0.push(Run { count, sender }),
+            _ => self.0.push(SenderRun { count, sender }),
         }
     }
 

@@ -13,7 +13,7 @@ pub const HOUR_MS: u64 = 3_600_000;
 /// A day in milliseconds.
 pub const DAY_MS: u64 = 24 * HOUR_MS;
 /// The offset of +08:00, which has no daylight saving.
-const ZONE_MS: u64 = 8 * HOUR_MS;
+const UTC_OFFSET_MS: u64 = 8 * HOUR_MS;
 /// The days of an era: the 400 years after which the Gregorian calendar repeats.
 const DAYS_PER_ERA: u32 = 146_097;
 /// The days from 0000-03-01, where the first era begins, to 1970-01-01.
@@ -32,13 +32,13 @@ impl Stamp {
 
     /// The calendar day.
     pub const fn day(self) -> Day {
-        let days = self.0.saturating_add(ZONE_MS) / DAY_MS;
+        let days = self.0.saturating_add(UTC_OFFSET_MS) / DAY_MS;
         if days > Day::MAX.0 as u64 { Day::MAX } else { Day(days as u32) }
     }
 
     /// The minute of the day, from 0 to 1439.
     pub const fn minute(self) -> u16 {
-        (self.0.saturating_add(ZONE_MS) % DAY_MS / MINUTE_MS) as u16
+        (self.0.saturating_add(UTC_OFFSET_MS) % DAY_MS / MINUTE_MS) as u16
     }
 
     /// The next moment at which it is this minute of the day.
@@ -52,7 +52,7 @@ impl Stamp {
     pub fn plus_months(self, months: u8) -> Stamp {
         let day = self.day();
         let month = (0..months).fold(self.month(), |month, _| month.next());
-        let ms_of_day = self.0.saturating_add(ZONE_MS) - u64::from(day.0) * DAY_MS;
+        let ms_of_day = self.0.saturating_add(UTC_OFFSET_MS) - u64::from(day.0) * DAY_MS;
         Day(Day::first_of(month.year, month.month).0 + u32::from(day.civil().2) - 1).at_ms(ms_of_day)
     }
 
@@ -61,7 +61,7 @@ impl Stamp {
         let day = self.day();
         let (year, month, date) = day.civil();
         let start = Day::first_of(year.saturating_add(years), month).0;
-        let ms_of_day = self.0.saturating_add(ZONE_MS) - day.0 as u64 * DAY_MS;
+        let ms_of_day = self.0.saturating_add(UTC_OFFSET_MS) - day.0 as u64 * DAY_MS;
         Day(start + date as u32 - 1).at_ms(ms_of_day)
     }
 }
@@ -112,7 +112,7 @@ impl Day {
 
     /// The moment this many milliseconds after midnight, or 0 if that is before 1970.
     const fn at_ms(self, ms: u64) -> Stamp {
-        Stamp((self.0 as u64 * DAY_MS).saturating_add(ms).saturating_sub(ZONE_MS))
+        Stamp((self.0 as u64 * DAY_MS).saturating_add(ms).saturating_sub(UTC_OFFSET_MS))
     }
 
     /// The day after.

@@ -41,7 +41,7 @@ pub fn may_change_keeping(state: &State, at: At, transactions: &[Transaction]) -
     let is_setting =
         |sent: &Transaction| matches!(sent.call, Call::SetAccountKeeping(_) | Call::SetTimeBack(_));
     let outside_at =
-        |time: Stamp| state.provinces.iter().map(move |(_, record)| record.keeping_at(time).outside);
+        |time: Stamp| state.provinces.iter().map(move |(_, record)| record.account_keeping_at(time).outside);
     transactions.iter().any(is_setting) || outside_at(state.time()).ne(outside_at(state.time().max(at.stamp)))
 }
 

@@ -27,7 +27,7 @@ pub fn check(before: &[(Person, Account)], answer: &Answer, state: &State) -> Ch
     };
     let total = |account: &Account| account.available.get() + account.reserved.get() + account.held.get();
     for (person, before) in
-        before.iter().filter(|(_, account)| state.holds_externally(account.area, state.now))
+        before.iter().filter(|(_, account)| state.is_area_externally_held(account.area, state.now))
     {
         let after = state.persons.get(*person).and_then(|record| record.account).expect("accounts stay");
         let inflow: u64 = events.iter().map(|event| inflow_of(state, *person, event)).sum();

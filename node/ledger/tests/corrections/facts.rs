@@ -181,7 +181,7 @@ fn observe_account(facts: &mut Facts, state: &State, person: PersonNo) {
     let subject = &name(state, person);
     facts.put("account", subject, state.account_area(person));
     let in_transit = record.transfer.map_or(0, |case| state.cases[case].balance.get());
-    if state.holds_externally(account.area, state.time()) {
+    if state.is_area_externally_held(account.area, state.time()) {
         // The money is in the province's book. What the ledger has made that book spend is among the facts of
         // clearing.
         facts.put_any("unfreezing", subject, account.available.get() + in_transit);

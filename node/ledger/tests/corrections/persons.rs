@@ -33,7 +33,7 @@ pub fn keeper(state: &State, person: Person) -> Caller {
 }
 
 pub fn is_externally_held(state: &State, person: Person) -> bool {
-    state.holds_externally(record(state, person).paying_area(), state.time())
+    state.is_area_externally_held(record(state, person).paying_area(), state.time())
 }
 
 /// Credits an amount as a correction.

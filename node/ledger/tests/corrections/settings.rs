@@ -73,9 +73,9 @@ pub fn observe(facts: &mut Facts, state: &State, wanted: &State) {
             let keeping = record.keeping.as_deref().unwrap_or_default();
             let dates = dates(&record.scopes).chain(dates(&record.terms)).chain(dates(keeping));
             let value_at = |at| {
-                let keeping = record.keeping_at(at);
+                let keeping = record.account_keeping_at(at);
                 (
-                    record.scope_at(at),
+                    record.kinship_scope_at(at),
                     record.terms_at(at),
                     keeping.outside.then_some(keeping.application_seconds),
                 )
@@ -122,8 +122,12 @@ pub fn correct(caller: Caller, mistake: &Call, wanted: &State, ledger: &mut Ledg
         Call::RegisterProvince(RegisterProvince { province, effective, .. }) => {
             let Some(record) = wanted.provinces.get(province) else { return Ok(()) };
             let effective = effective.unwrap_or(now).max(now);
-            RegisterProvince { province, kinship: record.scope_at(effective), effective: Some(effective) }
-                .into()
+            RegisterProvince {
+                province,
+                kinship: record.kinship_scope_at(effective),
+                effective: Some(effective),
+            }
+            .into()
         }
         Call::SetProvinceTerms(SetProvinceTerms { province, effective, .. }) => {
             let effective = effective.max(now);
@@ -132,7 +136,7 @@ pub fn correct(caller: Caller, mistake: &Call, wanted: &State, ledger: &mut Ledg
         }
         Call::SetAccountKeeping(SetAccountKeeping { province, effective, .. }) => {
             let effective = effective.max(now);
-            let keeping = wanted.provinces.get(province).expect("a province").keeping_at(effective);
+            let keeping = wanted.provinces.get(province).expect("a province").account_keeping_at(effective);
             let application_seconds = keeping.outside.then_some(keeping.application_seconds);
             SetAccountKeeping { province, effective, outside: keeping.outside, application_seconds }.into()
         }

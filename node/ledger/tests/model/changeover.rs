@@ -2,7 +2,7 @@
 
 use super::{Model, Relation, RelationPhase, in_force, level};
 use ledger::decision::ReleaseCause;
-use ledger::state::DirectSweep;
+use ledger::state::DirectAidSweep;
 use ledger::{Event, Province, RelationId};
 
 /// The relations that one tick examines.
@@ -29,8 +29,8 @@ impl Model {
         let end = first + MAX_EXAMINED_PER_TICK;
         for (province, examined) in provinces {
             let progress = match end >= self.relations.len() {
-                true => DirectSweep::Done,
-                false => DirectSweep::Examined(end.max(examined) as u64),
+                true => DirectAidSweep::Done,
+                false => DirectAidSweep::Examined(end.max(examined) as u64),
             };
             self.direct_sweeps.insert(province, progress);
         }
@@ -50,8 +50,8 @@ impl Model {
                 None
             }
             None => Some(0),
-            Some(DirectSweep::Examined(count)) => Some(*count as usize),
-            Some(DirectSweep::Done) => None,
+            Some(DirectAidSweep::Examined(count)) => Some(*count as usize),
+            Some(DirectAidSweep::Done) => None,
         }
     }
 }

@@ -10,8 +10,9 @@ use super::{
 use ledger::stamp::{Day, Month};
 use ledger::state::{
     self, Account, AliasRecord, ApplicationRecord, AreaRecord, BookingKey, BookingRecord, Counter, Direct,
-    InvoiceRecord, LedgerRecord, Life, MergerRecord, MoveRecord, ObligationRecord, OfferState, PersonRecord,
-    ProvinceRecord, RelationRecord, RelationState, Spent, State, TallyRecord, TariffRecord, Use,
+    InvoiceRecord, LedgerRecord, MergerRecord, MoveRecord, ObligationRecord, OfferState, OptionalDetails,
+    PersonRecord, ProvinceRecord, RelationRecord, RelationState, Spent, State, TallyRecord, TariffRecord,
+    Use,
 };
 use ledger::{
     ApplicationId, Area, CaseId, HoldId, Institution, OfferId, PaymentId, Person, Position, Reference,
@@ -55,7 +56,7 @@ fn expected_id_history(state: &State, life: &LifeFacts) -> Option<Box<state::IdH
     let separations = life.undone_joins.iter().map(|join| {
         let absorbed = state.persons.find(join.absorbed)?;
         let survivor = state.persons.find(join.survivor)?;
-        Some(state::Separation { absorbed, survivor, joined: join.joined, undone: join.undone })
+        Some(state::UndoneJoin { absorbed, survivor, joined: join.joined, undone: join.undone })
     });
     let history = state::IdHistory {
         first_id: life.enrolled_as,
@@ -311,7 +312,7 @@ impl Model {
         };
         let last = insured.raises.last().copied();
         let (raised_on, raises) = raises_on(last.unwrap_or(Day(0)));
-        let life = Life {
+        let life = OptionalDetails {
             ids: life_facts.ids.clone(),
             joined: life_facts.joined.iter().filter_map(|id| state.persons.find(*id)).collect(),
             raises: life_facts.days.iter().copied().map(raises_on).collect(),
@@ -356,7 +357,7 @@ impl Model {
             donors: self.donors(id).into_iter().filter_map(|id| state.relations.find(id)).collect(),
             last: self.expected_last(state, id),
             moved: moved.and_then(|at| state.moves.find(at)),
-            life: (life != Life::default()).then(|| Box::new(life)),
+            life: (life != OptionalDetails::default()).then(|| Box::new(life)),
         }
     }
 

@@ -57,7 +57,7 @@ use ledger::decision::{First, ReleaseCause};
 use ledger::rules::SetTimeBack;
 use ledger::stamp::{Day, Month};
 use ledger::state::{
-    Areas, CalendarRecord, ClearingRecord, Counter, DirectSweep, InstitutionRecord, PeriodRecord,
+    Areas, CalendarRecord, ClearingRecord, Counter, DirectAidSweep, InstitutionRecord, PeriodRecord,
     PrepaymentRecord, Suspension, TimeSetBackRecord,
 };
 use ledger::{
@@ -209,7 +209,7 @@ pub struct Model {
     pub area_terms: BTreeMap<Area, Vec<(Stamp, AreaTerms)>>,
     pub province_terms: BTreeMap<Province, Vec<(Stamp, ProvinceTerms)>>,
     pub account_keeping: BTreeMap<Province, Vec<(Stamp, Keeping)>>,
-    pub direct_sweeps: BTreeMap<Province, DirectSweep>,
+    pub direct_sweeps: BTreeMap<Province, DirectAidSweep>,
     pub bookings: Vec<(Position, keeping::Booking)>,
     pub applications: BTreeMap<ApplicationId, applications::Application>,
     /// Persons whose areas have changed, with the areas that they have left.

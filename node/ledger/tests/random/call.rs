@@ -26,7 +26,7 @@ impl Sender {
         }
         if let Some(&transaction_type) = others.get(usize::from(type_pick) % 8) {
             let transaction_type = match transaction_type {
-                _ if model.rule_level < ledger::level::CHECKLISTS || table_pick.is_multiple_of(2) => {
+                _ if model.rule_level < ledger::level::RESTORE_CHECKLISTS || table_pick.is_multiple_of(2) => {
                     transaction_type
                 }
                 TransactionType::SetPersonKeys | TransactionType::ReportCaughtUp => {
@@ -78,14 +78,15 @@ impl Sender {
         match plan.transaction_type {
             // At the latest level, an activation changes nothing, and neither do these reports for any rule.
             TransactionType::ActivateRules
-                if model.rule_level >= ledger::level::CATCH_UP && plan.picks[1] < 200 =>
+                if model.rule_level >= ledger::level::RESTORE_CATCH_UP && plan.picks[1] < 200 =>
             {
                 self.report(model, plan)
             }
             // Like a second genesis, it changes nothing that a rule reads. In that place, the kept seeds
             // still meet their cases.
             TransactionType::Genesis
-                if model.rule_level >= ledger::level::RESTRICTIONS && plan.picks[0].is_multiple_of(2) =>
+                if model.rule_level >= ledger::level::ACCESS_RESTRICTIONS
+                    && plan.picks[0].is_multiple_of(2) =>
             {
                 self.by_fields(
                     model,

@@ -65,9 +65,13 @@ fn settings_in_force(state: &State) -> Vec<Case> {
     let now = state.now;
     add("policy", json!(state.policy), json!(Policy::default()));
     for (_, province) in state.provinces.iter() {
-        add("keeping", json!(province.keeping_at(now)), json!(Keeping::default()));
+        add("keeping", json!(province.account_keeping_at(now)), json!(Keeping::default()));
         add("province", json!(province.terms_at(now)), json!(ProvinceTerms::default()));
-        add("province", json!({"kinship": province.scope_at(now)}), json!({"kinship": KinshipScope::Wide}));
+        add(
+            "province",
+            json!({"kinship": province.kinship_scope_at(now)}),
+            json!({"kinship": KinshipScope::Wide}),
+        );
     }
     for (_, area) in state.areas.iter() {
         add("area", json!(area.terms_at(now)), json!(AreaTerms::default()));

@@ -75,7 +75,7 @@ impl Log {
         let mut state = State::new();
         for (entry, digest) in &self.entries {
             // At its own level, 0.4.0 must be matched without any help.
-            let is_older_level = state.rule_level() < level::RELEASE_TOUCHES_DONOR;
+            let is_older_level = state.rule_level() < level::RELEASE_MARKS_DONOR_CHANGED;
             state.replay_as(if is_older_level { version } else { "" });
 
             let transactions: Vec<Transaction> = decode(&entry.transactions).expect("released transactions");

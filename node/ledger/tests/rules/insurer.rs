@@ -1,7 +1,7 @@
 //! The rule book prints the contract's table of who may replace an insurance.
 
 use super::{in_workspace, read};
-use ledger::rules::insurer::{Claimant, Right, Standing, right};
+use ledger::rules::insurer::{EnrollerRole, Right, Standing, right};
 
 const PAGES: [&str; 2] = ["docs/rules.md", "docs/zh/rules.md"];
 const ROWS: [(Standing, [&str; 2]); 5] = [
@@ -11,7 +11,8 @@ const ROWS: [(Standing, [&str; 2]); 5] = [
     (Standing::Terminated, ["terminated", "终止"]),
     (Standing::Deceased, ["deceased", "死亡"]),
 ];
-const COLUMNS: [Claimant; 4] = [Claimant::Insurer, Claimant::OtherAgency, Claimant::Nation, Claimant::App];
+const COLUMNS: [EnrollerRole; 4] =
+    [EnrollerRole::Insurer, EnrollerRole::OtherAgency, EnrollerRole::Nation, EnrollerRole::App];
 
 fn words(right: Right) -> [&'static str; 2] {
     match right {

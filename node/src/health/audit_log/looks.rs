@@ -7,7 +7,7 @@
 use std::collections::{HashMap, HashSet};
 
 /// The period in which a reader's accesses to the same records count as one, in milliseconds.
-pub(super) const PERIOD_MS: u64 = 10 * 60_000;
+pub(super) const ACCESS_DEDUP_PERIOD_MS: u64 = 10 * 60_000;
 /// The maximum number of accesses of one kind that are logged individually for a reader in one period.
 const MAX_LOGGED_ACCESSES: usize = 1_000;
 
@@ -40,12 +40,12 @@ impl AccessKind {
 
 /// The records that each reader has accessed in one period.
 #[derive(Debug, Default)]
-pub(super) struct Looks {
+pub(super) struct AccessesInPeriod {
     period: u64,
     subjects: HashMap<(String, AccessKind), HashSet<String>>,
 }
 
-impl Looks {
+impl AccessesInPeriod {
     /// Counts an access. Returns its description, if it needs a line.
     pub(super) fn count(
         &mut self,
@@ -55,7 +55,7 @@ impl Looks {
         subject: &str,
     ) -> Option<String> {
         if self.period != period {
-            *self = Looks { period, subjects: HashMap::new() };
+            *self = AccessesInPeriod { period, subjects: HashMap::new() };
         }
         let seen = self.subjects.entry((who.to_owned(), kind)).or_default();
         if seen.len() > MAX_LOGGED_ACCESSES || !seen.insert(subject.to_owned()) {
@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn a_look_has_one_line_in_a_period_and_a_flood_hides_no_look_of_another_kind_or_reader() {
-        let mut looks = Looks::default();
+        let mut looks = AccessesInPeriod::default();
         assert_eq!(looks.count(1, "auditor", Person, "person 1").as_deref(), Some("look at person 1"));
         assert_eq!(looks.count(1, "auditor", Person, "person 1"), None);
         for kind in [Forecast, Payment, Request] {

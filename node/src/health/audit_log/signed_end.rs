@@ -30,7 +30,7 @@ pub(super) const ENDS_FOLDER: &str = "trail-ends";
 /// The extension of their files.
 const EXTENSION: &str = "end";
 /// The separator between the key's name and the day.
-const SEPARATOR: &str = "/trail/";
+const KEY_DAY_SEPARATOR: &str = "/trail/";
 
 /// A line of the audit log that a node has signed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub struct SignedEnd {
 impl SignedEnd {
     /// Signs a line. `time` is in seconds since 1970.
     pub(super) fn sign(secret: &WitnessSecret, day: &str, line: u64, hash: TreeHash, time: u64) -> String {
-        let origin = format!("{}{SEPARATOR}{day}", secret.key().name());
+        let origin = format!("{}{KEY_DAY_SEPARATOR}{day}", secret.key().name());
         let head = TreeHead { origin, size: line, root: hash };
         SignedHead { signatures: vec![secret.sign(&head, time)], head }.to_string()
     }
@@ -57,7 +57,7 @@ impl SignedEnd {
     /// Reads the text of a signed end. It checks no signature.
     pub fn parse(text: &str) -> Option<SignedEnd> {
         let signed: SignedHead = text.parse().ok()?;
-        let (name, day) = signed.head.origin.split_once(SEPARATOR)?;
+        let (name, day) = signed.head.origin.split_once(KEY_DAY_SEPARATOR)?;
         let (origin, node) = name.rsplit_once('/')?;
         // The day becomes a part of a path.
         if !day.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-') {
@@ -84,7 +84,7 @@ impl SignedEnd {
 
     /// The public key of the node, from the secret in its data directory. None if it has none. Fails if the
     /// secret cannot be read.
-    pub fn key_in(&self, data_dir: &Path) -> Result<Option<WitnessKey>, Fault> {
+    pub fn read_public_key(&self, data_dir: &Path) -> Result<Option<WitnessKey>, Fault> {
         Ok(read_secret(data_dir, &self.origin, self.node)?.map(|secret| secret.key().clone()))
     }
 
@@ -140,7 +140,7 @@ pub(super) fn check_earlier_end(data_dir: &Path, time: u64) -> Result<EarlierEnd
     let path = latest_end_file(data_dir);
     let Some(text) = files::read(&path)? else { return Ok(EarlierEndCheck::Missing) };
     if let Some(end) = SignedEnd::parse(&String::from_utf8_lossy(&text))
-        && end.is_signed_by(end.key_in(data_dir)?.as_slice())
+        && end.is_signed_by(end.read_public_key(data_dir)?.as_slice())
         && end.is_in(data_dir)?
     {
         return Ok(EarlierEndCheck::Fits);

@@ -7,10 +7,10 @@
 //! The exception is an entry whose rule panics. A node that stops there has answered nothing from that entry
 //! on, so the new cluster can begin before it.
 
-use super::{Founder, NewCluster, PROGRAM_VERSION, Restore, bootstrap, clear};
+use super::{Founder, NewCluster, PROGRAM_VERSION, Restore, bootstrap, remove_built_state};
 use crate::offline::data_dir::DataDir;
 use crate::raft::NodeId;
-use crate::raft::salvage::Salvage;
+use crate::raft::salvage::SalvagedLog;
 use crate::raft::types::panicked_version;
 use crate::trust::revocations::copy_revocation_lists;
 use host::fault::Fault;
@@ -44,13 +44,13 @@ pub struct RecoveryReport {
 
 struct Survivor {
     dir: DataDir,
-    log: Salvage,
+    log: SalvagedLog,
 }
 
 impl Survivor {
     /// True if the log ends in damage, or has nothing at all.
     fn may_lack_entries(&self) -> bool {
-        self.log.last().is_none() || self.log.is_damaged() && self.log.required_index().is_none()
+        self.log.last().is_none() || self.log.is_damaged() && self.log.required_applied_index().is_none()
     }
 }
 
@@ -80,14 +80,15 @@ pub fn recover(
             let what = format!("it belongs to another cluster than {}", first.dir.path.display());
             return Err(Fault::wrong_directory(path, what, "give the directories of one cluster"));
         }
-        let log = Salvage::read(&path.join("log"))?;
+        let log = SalvagedLog::read(&path.join("log"))?;
         survivors.push(Survivor { dir, log });
     }
     if dry_run {
         return recover_into(&survivors, founder, panicked_entry, None);
     }
     let data_dir = DataDir::reserve(&founder.data_dir, founder.node)?;
-    recover_into(&survivors, founder, panicked_entry, Some(&data_dir)).inspect_err(|_| clear(&data_dir.path))
+    recover_into(&survivors, founder, panicked_entry, Some(&data_dir))
+        .inspect_err(|_| remove_built_state(&data_dir.path))
 }
 
 fn recover_into(
@@ -101,7 +102,7 @@ fn recover_into(
     let old = &newest.dir.path;
 
     // Find the newest snapshot and the last entry.
-    let logs: Vec<&Salvage> = survivors.iter().map(|survivor| &survivor.log).collect();
+    let logs: Vec<&SalvagedLog> = survivors.iter().map(|survivor| &survivor.log).collect();
     let dirs: Vec<&Path> = survivors.iter().map(|survivor| &*survivor.dir.path).collect();
     let mut journals = SalvagedJournals::open(&dirs)?;
     // A journal reaches further than a log that has lost its end.
@@ -127,7 +128,8 @@ fn recover_into(
         let what = format!("neither a whole snapshot nor a log has entry {index}");
         Fault::corrupt(old.display(), what, RECOVERY_HINT)
     };
-    let entries = (snapshot_index + 1..=last.index).map(|index| (index, Salvage::entry_of(&logs, index)));
+    let entries = (snapshot_index + 1..=last.index)
+        .map(|index| (index, SalvagedLog::most_advanced_entry_at(&logs, index)));
     if let Some((index, _)) = entries.clone().find(|(index, entry)| entry.is_none() && *index > covered) {
         return Err(lost(index));
     }
@@ -164,7 +166,7 @@ fn recover_into(
     let mut reached = snapshot_index;
     while reached < last.index {
         reached += 1;
-        if let Some(entry) = Salvage::entry_of(&logs, reached) {
+        if let Some(entry) = SalvagedLog::most_advanced_entry_at(&logs, reached) {
             state.apply(Entry { log: entry.id, membership: None, batch: entry.batch()? })?;
             continue;
         }
@@ -186,10 +188,11 @@ fn recover_into(
     // The new cluster inherits the longest history of restores.
     let mut earlier = Vec::new();
     for survivor in survivors {
-        earlier = std::cmp::max_by_key(earlier, Restore::read_earlier(&survivor.dir.path)?, Vec::len);
+        earlier =
+            std::cmp::max_by_key(earlier, Restore::read_earlier_restores(&survivor.dir.path)?, Vec::len);
     }
     earlier.extend(Restore::of(&report.cluster));
-    Restore::write_earlier(&earlier, new)?;
+    Restore::write_earlier_restores(&earlier, new)?;
     let founded =
         bootstrap(founder, data_dir, state, LogId { index: reached, ..last }, report.time, panicked_version)?;
     Ok((report, Some(founded)))
@@ -212,7 +215,7 @@ fn check_archives(founder: &Founder, cluster: &str, last: u64) -> Result<(), Fau
 }
 
 /// Reads an entry that is to be left out. `applied` is the last one that a node is known to have applied.
-fn unapplied_entry(logs: &[&Salvage], index: u64, applied: u64) -> Result<Entry, Fault> {
+fn unapplied_entry(logs: &[&SalvagedLog], index: u64, applied: u64) -> Result<Entry, Fault> {
     if index <= applied {
         let what = format!("a node has applied entry {index}, so it may have been acknowledged");
         return Err(Fault::config(
@@ -220,7 +223,7 @@ fn unapplied_entry(logs: &[&Salvage], index: u64, applied: u64) -> Result<Entry,
             "check the index; if it is right, start all nodes with the version of that node",
         ));
     }
-    let Some(entry) = Salvage::entry_of(logs, index) else {
+    let Some(entry) = SalvagedLog::most_advanced_entry_at(logs, index) else {
         let hint = "check the index, and give the directory of a node that has stopped at this entry";
         return Err(Fault::config(format!("no log has entry {index}"), hint));
     };

@@ -50,7 +50,7 @@ impl Restore {
     }
 
     /// Reads the earlier restores of a data directory. Fails if their file is damaged or cannot be read.
-    pub(crate) fn read_earlier(data_dir: &Path) -> Result<Vec<Restore>, Fault> {
+    pub(crate) fn read_earlier_restores(data_dir: &Path) -> Result<Vec<Restore>, Fault> {
         let path = data_dir.join(RESTORES);
         let Some(bytes) = files::read(&path)? else { return Ok(Vec::new()) };
         if let Ok((restores, sum)) = serde_json::from_slice::<(Vec<Restore>, u32)>(&bytes)
@@ -63,7 +63,7 @@ impl Restore {
     }
 
     /// Stores the earlier restores in a new data directory. Fails if they cannot be written.
-    pub fn write_earlier(restores: &[Restore], data_dir: &Path) -> Result<(), Fault> {
+    pub fn write_earlier_restores(restores: &[Restore], data_dir: &Path) -> Result<(), Fault> {
         if restores.is_empty() {
             return Ok(());
         }
@@ -122,12 +122,12 @@ mod tests {
     #[test]
     fn earlier_restores_are_kept_with_a_checksum() {
         let dir = tempfile::tempdir().expect("a folder");
-        assert_eq!(Restore::read_earlier(dir.path()).expect("no file"), []);
+        assert_eq!(Restore::read_earlier_restores(dir.path()).expect("no file"), []);
         let restores = [Restore { to: 3, begins: 900 }];
-        Restore::write_earlier(&restores, dir.path()).expect("written");
-        assert_eq!(Restore::read_earlier(dir.path()).expect("read"), restores);
+        Restore::write_earlier_restores(&restores, dir.path()).expect("written");
+        assert_eq!(Restore::read_earlier_restores(dir.path()).expect("read"), restores);
         let text = std::fs::read_to_string(dir.path().join(RESTORES)).expect("a file");
         std::fs::write(dir.path().join(RESTORES), text.replace(":3,", ":7,")).expect("written");
-        assert!(matches!(Restore::read_earlier(dir.path()), Err(Fault::Corrupt { .. })));
+        assert!(matches!(Restore::read_earlier_restores(dir.path()), Err(Fault::Corrupt { .. })));
     }
 }

@@ -200,7 +200,7 @@ fn a_restored_directory_is_another_clusters_and_begins_behind_all_old_ids() {
 #[test]
 fn a_new_log_begins_where_no_cluster_with_the_same_past_can_have_been() {
     let first_index = |founder: &Founder, index, ms| {
-        founding_time(founder, index, Stamp(ms)).ok().map(|time| time.0 * MAX_ENTRIES_PER_MS)
+        choose_founding_time(founder, index, Stamp(ms)).ok().map(|time| time.0 * MAX_ENTRIES_PER_MS)
     };
     let begins = |index, ms| first_index(&Founder::default(), index, ms);
     assert_eq!(begins(1_311, 1_000_000), Some(10_000_000));

@@ -4,11 +4,11 @@ const A: [u8; 16] = [0xa1; 16];
 const B: [u8; 16] = [0xb2; 16];
 
 fn new(path: &Path, node: u64) -> DataDir {
-    DataDir::open_for(path, node, Expected::New).expect("made or opened")
+    DataDir::open_for_node(path, node, ExpectedDirState::New).expect("made or opened")
 }
 
-fn refused(path: &Path, node: u64, expected: Expected) -> String {
-    let fault = DataDir::open_for(path, node, expected).expect_err("it must be refused");
+fn refused(path: &Path, node: u64, expected: ExpectedDirState) -> String {
+    let fault = DataDir::open_for_node(path, node, expected).expect_err("it must be refused");
     let text = fault.to_string();
     assert!(text.contains(&*path.to_string_lossy()), "no place in: {text}");
     assert!(text.contains("next: "), "no next command in: {text}");
@@ -20,9 +20,9 @@ fn a_closed_directory_is_free_although_a_child_process_shares_its_lock_file() {
     let temporary = tempfile::tempdir().expect("a temporary folder");
     let dir = new(temporary.path(), 11_000_001);
     let _inherited = dir._lock.0.try_clone().expect("a second descriptor");
-    refused(temporary.path(), 11_000_001, Expected::Existing);
+    refused(temporary.path(), 11_000_001, ExpectedDirState::Existing);
     drop(dir);
-    DataDir::open_for(temporary.path(), 11_000_001, Expected::Existing).expect("it is free");
+    DataDir::open_for_node(temporary.path(), 11_000_001, ExpectedDirState::Existing).expect("it is free");
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn a_directory_opens_again_as_what_it_was_and_as_nothing_else() {
     let instance = made.instance;
     assert_eq!(made.cluster(), None);
     drop(made);
-    let dir = DataDir::open_for(&path, 11_000_001, Expected::Existing).expect("opened");
+    let dir = DataDir::open_for_node(&path, 11_000_001, ExpectedDirState::Existing).expect("opened");
     assert_eq!((dir.cluster(), dir.instance), (None, instance));
     dir.set_cluster(A).expect("bound");
     dir.set_cluster(A).expect("bound to the same");
@@ -42,17 +42,20 @@ fn a_directory_opens_again_as_what_it_was_and_as_nothing_else() {
     let dir = new(&path, 11_000_001);
     assert_eq!((dir.cluster(), dir.instance), (Some(A), instance), "nothing is made anew");
     drop(dir);
-    assert!(refused(&path, 31_000_001, Expected::Existing).contains("node 11000001"));
+    assert!(refused(&path, 31_000_001, ExpectedDirState::Existing).contains("node 11000001"));
     let version = path.join(VERSION);
     let text = fs::read_to_string(&version).expect("VERSION");
     let lines: Vec<&str> = text.lines().map(|line| line.split(' ').next().unwrap_or_default()).collect();
     assert_eq!(lines, ["format", "node", "instance", "file", "cluster", "check"], "{text}");
     fs::write(&version, text.replace("cluster a1", "cluster b1")).expect("written");
-    assert!(refused(&path, 11_000_001, Expected::Existing).contains("checksum"));
+    assert!(refused(&path, 11_000_001, ExpectedDirState::Existing).contains("checksum"));
     fs::write(&version, "format 6\nnode 11000001\nshape round\n").expect("written");
-    assert!(refused(&path, 11_000_001, Expected::Existing).contains("its format is 6, this binary reads 5"));
+    assert!(
+        refused(&path, 11_000_001, ExpectedDirState::Existing)
+            .contains("its format is 6, this binary reads 5")
+    );
     fs::write(&version, "format 3\nnode 11000001\n").expect("written");
-    let old = refused(&path, 11_000_001, Expected::Existing);
+    let old = refused(&path, 11_000_001, ExpectedDirState::Existing);
     assert!(old.contains("its format is 3, this binary reads 5") && old.contains("older gongji"), "{old}");
     for damage in [
         "",
@@ -63,7 +66,7 @@ fn a_directory_opens_again_as_what_it_was_and_as_nothing_else() {
         "format 5\nnode 1\n",
     ] {
         fs::write(&version, damage).expect("written");
-        assert!(refused(&path, 11_000_001, Expected::New).contains("damaged data in"), "{damage:?}");
+        assert!(refused(&path, 11_000_001, ExpectedDirState::New).contains("damaged data in"), "{damage:?}");
     }
 }
 
@@ -71,7 +74,7 @@ fn a_directory_opens_again_as_what_it_was_and_as_nothing_else() {
 fn a_directory_is_made_for_a_new_node_only() {
     let temporary = tempfile::tempdir().expect("a temporary folder");
     let path = temporary.path().join("node");
-    for expected in [Expected::Existing, Expected::Copied] {
+    for expected in [ExpectedDirState::Existing, ExpectedDirState::Copied] {
         let text = refused(&path, 32_000_001, expected);
         assert!(text.contains("mounted") && text.contains("--new") && text.contains("32000002"), "{text}");
         assert!(!path.exists(), "nothing was made");
@@ -89,13 +92,13 @@ fn a_copy_is_refused_unless_it_is_said_to_be_the_newest() {
     for name in [VERSION, LOCK] {
         fs::copy(path.join(name), copy.join(name)).expect("copied");
     }
-    for expected in [Expected::Existing, Expected::New] {
+    for expected in [ExpectedDirState::Existing, ExpectedDirState::New] {
         let text = refused(&copy, 32_000_001, expected);
         assert!(text.contains("it is a copy") && text.contains("gongji cluster replace 32000001"), "{text}");
     }
-    let open = |expected| DataDir::open_for(&copy, 32_000_001, expected).expect("opened").instance;
-    assert_eq!(open(Expected::Copied), instance);
-    assert_eq!(open(Expected::Existing), instance, "from then on it is the node's own");
+    let open = |expected| DataDir::open_for_node(&copy, 32_000_001, expected).expect("opened").instance;
+    assert_eq!(open(ExpectedDirState::Copied), instance);
+    assert_eq!(open(ExpectedDirState::Existing), instance, "from then on it is the node's own");
 }
 
 #[test]
@@ -107,13 +110,14 @@ fn a_backup_is_known_for_one_when_it_is_put_back_into_its_own_directory() {
     fs::copy(path.join(VERSION), &backup).expect("copied");
     let put_back = || {
         fs::copy(&backup, path.join(VERSION)).expect("written into the file that is there");
-        assert!(refused(&path, 32_000_001, Expected::Existing).contains("it is a copy"));
-        DataDir::open_for(&path, 32_000_001, Expected::Copied).expect("the newest, as the operator says");
+        assert!(refused(&path, 32_000_001, ExpectedDirState::Existing).contains("it is a copy"));
+        DataDir::open_for_node(&path, 32_000_001, ExpectedDirState::Copied)
+            .expect("the newest, as the operator says");
     };
     dir.rewrite_version().expect("as a running node does");
     drop(dir);
     put_back();
-    drop(DataDir::open_for(&path, 32_000_001, Expected::Existing).expect("opened"));
+    drop(DataDir::open_for_node(&path, 32_000_001, ExpectedDirState::Existing).expect("opened"));
     put_back();
 }
 
@@ -139,10 +143,10 @@ fn fuzz_version() {
     fuzz::run(&format, |bytes| {
         fs::write(&path, bytes).expect("written");
         match read_version(&path) {
-            Ok(Some(Version { format, .. })) if format != FORMAT => {
+            Ok(Some(VersionFile { format, .. })) if format != FORMAT => {
                 fuzz::Decoded::Refused(format!("format {format}"))
             }
-            Ok(Some(Version {
+            Ok(Some(VersionFile {
                 format,
                 node,
                 instance,
@@ -173,7 +177,7 @@ fn a_stopped_nodes_directory_is_opened_as_whosever_it_is_and_never_made() {
     let made = new(&path, 11_000_001);
     made.set_cluster(A).expect("bound");
     assert!(unopened(&path).contains("in use"));
-    assert!(refused(&path, 11_000_001, Expected::Existing).contains("in use"));
+    assert!(refused(&path, 11_000_001, ExpectedDirState::Existing).contains("in use"));
     drop(made);
     let opened = DataDir::open(&path).expect("opened");
     assert_eq!((opened.node, opened.cluster()), (11_000_001, Some(A)));
@@ -183,15 +187,15 @@ fn a_stopped_nodes_directory_is_opened_as_whosever_it_is_and_never_made() {
 fn something_elses_directory_is_left_alone() {
     let temporary = tempfile::tempdir().expect("a temporary folder");
     fs::write(temporary.path().join("photos.zip"), "x").expect("written");
-    assert!(refused(temporary.path(), 1, Expected::New).contains("photos.zip"));
+    assert!(refused(temporary.path(), 1, ExpectedDirState::New).contains("photos.zip"));
     let names: Vec<_> =
         fs::read_dir(temporary.path()).expect("listed").flatten().map(|e| e.file_name()).collect();
     assert_eq!(names, ["photos.zip"], "nothing was added");
     let file = temporary.path().join("photos.zip");
-    assert!(refused(&file, 1, Expected::New).contains("read VERSION"));
+    assert!(refused(&file, 1, ExpectedDirState::New).contains("read VERSION"));
     // Nobody can create a file here, not even root.
-    assert!(refused(Path::new("/proc/self"), 1, Expected::New).contains("VERSION file"));
-    assert!(refused(Path::new("/proc/none"), 1, Expected::New).contains("create data directory"));
+    assert!(refused(Path::new("/proc/self"), 1, ExpectedDirState::New).contains("VERSION file"));
+    assert!(refused(Path::new("/proc/none"), 1, ExpectedDirState::New).contains("create data directory"));
 }
 
 #[test]
@@ -207,7 +211,7 @@ fn only_the_nodes_user_reads_a_directory_an_old_one_too() {
     for (path, mode) in [(&path, 0o755), (&folder, 0o775), (&file, 0o644), (&version, 0o666)] {
         fs::set_permissions(path, fs::Permissions::from_mode(mode)).expect("opened to others");
     }
-    drop(DataDir::open_for(&path, 1, Expected::Existing).expect("opened"));
+    drop(DataDir::open_for_node(&path, 1, ExpectedDirState::Existing).expect("opened"));
     for (path, mode) in [(&path, 0o700), (&folder, 0o700), (&file, 0o600), (&version, 0o600)] {
         let found = fs::metadata(path).expect("it is there").mode() & 0o777;
         assert_eq!(found, mode, "{found:o} {}", path.display());
@@ -237,19 +241,19 @@ fn a_copy_is_one_until_the_node_has_caught_up() {
     drop(new(&path, 1));
     fs::create_dir(&copy).expect("a folder");
     fs::copy(path.join(VERSION), copy.join(VERSION)).expect("copied");
-    assert!(refused(&copy, 1, Expected::Existing).contains("--copied"));
-    assert!(DataDir::open_for(&copy, 1, Expected::Copied).expect("accepted").is_copy());
-    let later = DataDir::open_for(&copy, 1, Expected::Existing).expect("it is in its place");
+    assert!(refused(&copy, 1, ExpectedDirState::Existing).contains("--copied"));
+    assert!(DataDir::open_for_node(&copy, 1, ExpectedDirState::Copied).expect("accepted").is_copy());
+    let later = DataDir::open_for_node(&copy, 1, ExpectedDirState::Existing).expect("it is in its place");
     assert!(later.is_copy(), "nobody has caught up");
     later.set_caught_up().expect("written");
     drop(later);
     assert!(
-        !DataDir::open_for(&copy, 1, Expected::Existing).expect("opened").is_copy(),
+        !DataDir::open_for_node(&copy, 1, ExpectedDirState::Existing).expect("opened").is_copy(),
         "it is no copy any more"
     );
     // A disk that was reverted as a whole has the same inodes.
     assert!(
-        DataDir::open_for(&copy, 1, Expected::Copied).expect("opened").is_copy(),
+        DataDir::open_for_node(&copy, 1, ExpectedDirState::Copied).expect("opened").is_copy(),
         "the operator knows better"
     );
 }
@@ -261,7 +265,10 @@ fn a_new_node_does_not_start_empty_in_place_of_an_interrupted_restore() {
         DataDir::reserve(dir.path(), 11_000_002).expect("an empty folder");
     }
     fs::create_dir(restoring.path().join("sm")).expect("a folder");
-    assert!(refused(restoring.path(), 11_000_002, Expected::New).contains("repeat the interrupted command"));
+    assert!(
+        refused(restoring.path(), 11_000_002, ExpectedDirState::New)
+            .contains("repeat the interrupted command")
+    );
     assert!(restoring.path().join("sm").exists());
     new(starting.path(), 11_000_002);
 }

@@ -82,7 +82,7 @@ pub(super) struct Comparison {
 
 impl Comparison {
     /// True if nobody has set this node's clock since the comparison. `now` is the time that it shows.
-    fn is_continuous(&self, now: Stamp) -> bool {
+    fn is_clock_unchanged(&self, now: Stamp) -> bool {
         self.reading.extrapolate().0.abs_diff(now.0) <= MAX_CLOCK_JUMP_MS
     }
 }
@@ -93,7 +93,7 @@ pub fn is_skewed(skew_ms: i64) -> bool {
 }
 
 /// The offset of a time from a reference, in milliseconds.
-pub(super) fn difference(time: Stamp, reference: Stamp) -> i64 {
+pub(super) fn time_offset_ms(time: Stamp, reference: Stamp) -> i64 {
     (i128::from(time.0) - i128::from(reference.0)).clamp(i64::MIN.into(), i64::MAX.into()) as i64
 }
 
@@ -150,7 +150,7 @@ impl Clocks {
     fn current(&self) -> Option<Arc<Comparison>> {
         let last = self.last.lock().clone()?;
         let max_age = if last.has_quorum { MAX_COMPARISON_AGE } else { MIN_COMPARE_INTERVAL };
-        let is_current = last.is_continuous(self.clock.now()) && last.reading.at.elapsed() < max_age;
+        let is_current = last.is_clock_unchanged(self.clock.now()) && last.reading.at.elapsed() < max_age;
         is_current.then_some(last)
     }
 
@@ -181,7 +181,7 @@ impl Consensus {
 
     /// The offset of ledger time from the voters' clocks, in milliseconds. Negative if it is behind.
     pub fn ledger_ahead_ms(&self) -> i64 {
-        difference(self.ledger_time(), self.clocks.now())
+        time_offset_ms(self.ledger_time(), self.clocks.now())
     }
 
     /// Ledger time. Zero before the ledger begins.
@@ -191,7 +191,7 @@ impl Consensus {
 
     /// The offset of this node's clock from the voters' clocks, in milliseconds. Negative if it is behind.
     pub fn clock_skew_ms(&self) -> i64 {
-        difference(self.clocks.clock.now(), self.clocks.now())
+        time_offset_ms(self.clocks.clock.now(), self.clocks.now())
     }
 
     /// The timestamp for a new entry. None if this node's clock is wrong.
@@ -203,7 +203,7 @@ impl Consensus {
         }
         // Followers would refuse an entry with a wrong timestamp, and all entries after it.
         let now = self.clocks.clock.now();
-        (comparison.has_quorum && comparison.is_continuous(now)).then_some(now)
+        (comparison.has_quorum && comparison.is_clock_unchanged(now)).then_some(now)
     }
 
     /// The skew of another voter's clock in milliseconds, if the clock is wrong.
@@ -219,17 +219,18 @@ impl Consensus {
         let _guard = self.clocks.comparing.lock().await;
         match self.clocks.current() {
             Some(current) => current,
-            None => self.compare().await,
+            None => self.compare_clocks().await,
         }
     }
 
     /// Compares the clocks of all voters.
-    async fn compare(&self) -> Arc<Comparison> {
+    async fn compare_clocks(&self) -> Arc<Comparison> {
         let status = self.status();
         // All responses are compared with this one reading, because the clock may be set while they arrive.
         let reading = ClockReading { at: Instant::now(), time: self.clocks.clock.now() };
         let others = status.voters.iter().filter(|voter| **voter != self.node);
-        let probes = others.filter_map(|voter| Some(self.probe(*voter, status.members.get(voter)?, reading)));
+        let probes =
+            others.filter_map(|voter| Some(self.probe_clock(*voter, status.members.get(voter)?, reading)));
         let responses: Vec<VoterTime> =
             futures::future::join_all(probes).await.into_iter().flatten().collect();
 
@@ -250,7 +251,7 @@ impl Consensus {
             Some(agreed) => agreed.extrapolate(),
             None => self.ledger_time(),
         };
-        let reference = difference(last_known, reading.extrapolate());
+        let reference = time_offset_ms(last_known, reading.extrapolate());
         let MedianClock { offset_ms, is_agreed } = if agreed.is_some() && !has_majority {
             // Without a majority, extrapolates the last time that the voters agreed on.
             MedianClock { offset_ms: reference, is_agreed: false }
@@ -277,7 +278,7 @@ impl Consensus {
     }
 
     /// Asks a voter for its time, and compares it with a reading of this node's clock.
-    async fn probe(&self, node: NodeId, member: &Member, reading: ClockReading) -> Option<VoterTime> {
+    async fn probe_clock(&self, node: NodeId, member: &Member, reading: ClockReading) -> Option<VoterTime> {
         let timeout = PROBE_TIMEOUT.min(self.election_timeout / 2);
         let mut client = self.pool.client(node, member, TrafficClass::Control).ok()?;
         let request = self.short_status_request(node, member);
@@ -292,7 +293,7 @@ impl Consensus {
         let voter_now = Stamp(reply.clock_ms).plus_ms(half_round_trip_ms);
         Some(VoterTime {
             node,
-            offset_ms: difference(voter_now, reading.extrapolate()),
+            offset_ms: time_offset_ms(voter_now, reading.extrapolate()),
             term: reply.term,
             applied: reply.digest_index,
             removed: reply.removed,
@@ -305,7 +306,7 @@ impl Consensus {
         loop {
             let comparison = {
                 let _guard = self.clocks.comparing.lock().await;
-                self.compare().await
+                self.compare_clocks().await
             };
 
             let is_now_skewed = is_skewed(comparison.skew_ms);

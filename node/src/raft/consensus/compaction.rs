@@ -12,7 +12,7 @@ const COMPACTION_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of samples of the apply rate. They span one minute.
 const RATE_SAMPLES: usize = 61;
 /// Entries are retained for lagging peers only while this fraction of the disk is free.
-const MIN_FREE_DISK: f64 = 0.2;
+const MIN_FREE_DISK_FRACTION: f64 = 0.2;
 
 /// The last applied entry in each second of the last minute.
 #[derive(Debug, Default)]
@@ -63,7 +63,7 @@ impl Consensus {
 
     fn has_free_disk(&self) -> bool {
         let disk = rustix::fs::statvfs(&*self.log.folder);
-        disk.is_ok_and(|disk| disk.f_bavail as f64 >= disk.f_blocks as f64 * MIN_FREE_DISK)
+        disk.is_ok_and(|disk| disk.f_bavail as f64 >= disk.f_blocks as f64 * MIN_FREE_DISK_FRACTION)
     }
 }
 

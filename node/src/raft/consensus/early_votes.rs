@@ -45,12 +45,12 @@ impl Consensus {
         let body = Bytes::from(codec::encode(&request));
         let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
         let others = membership.voter_ids().filter(|voter| *voter != self.node);
-        let calls =
-            others.filter_map(|voter| Some(self.send_vote(voter, membership.get_node(&voter)?, &body)));
+        let calls = others
+            .filter_map(|voter| Some(self.send_vote_request(voter, membership.get_node(&voter)?, &body)));
         join_all(calls.collect::<Vec<_>>()).await;
     }
 
-    async fn send_vote(&self, to: NodeId, member: &Member, body: &Bytes) {
+    async fn send_vote_request(&self, to: NodeId, member: &Member, body: &Bytes) {
         let Ok(mut client) = self.pool.client(to, member, TrafficClass::Control) else { return };
         let header = Some(self.pool.header(to, member));
         client.vote(proto::v1::VoteRequest { header, body: body.clone() }).await.ok();

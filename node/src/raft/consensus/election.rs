@@ -104,7 +104,7 @@ impl Consensus {
                 _ = new_votes.changed(), if has_leader => {}
                 _ = elections_allowed.changed() => {}
                 () = self.stream_ended.notified() => {
-                    if has_leader && self.is_down(current.vote).await {
+                    if has_leader && self.is_voted_node_down(current.vote).await {
                         self.end_lease(current.vote).await;
                         abandoned = Some(DatedVote { at: self.dated_vote().await.at, ..current });
                     }
@@ -147,7 +147,7 @@ impl Consensus {
             let has_failed = if vote.node == self.node {
                 !self.pool.vote_calls.any_open()
             } else {
-                self.is_down(vote).await
+                self.is_voted_node_down(vote).await
             };
             if has_failed {
                 return;
@@ -189,7 +189,7 @@ impl Consensus {
 
     /// True if calls to the leader or candidate of this vote fail at once, or if it has moved on to a later
     /// term. A timeout proves nothing, because the node may only be slow.
-    async fn is_down(&self, vote: VoteBytes) -> bool {
+    async fn is_voted_node_down(&self, vote: VoteBytes) -> bool {
         if vote.node == self.node || !self.is_voter() || !self.may_campaign() {
             return false;
         }

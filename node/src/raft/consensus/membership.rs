@@ -14,7 +14,7 @@ use std::time::Duration;
 
 /// The maximum number of entries that a member may lack and still count as caught up.
 pub(crate) const MAX_CAUGHT_UP_LAG: u64 = 1_000;
-const ESTABLISHED_POLL_INTERVAL: Duration = Duration::from_millis(10);
+const FIRST_COMMIT_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The ids of removed members, from the membership in the state.
 pub fn removed_nodes(membership: &[u8]) -> Result<BTreeSet<NodeId>, InvalidData> {
@@ -112,7 +112,7 @@ impl Consensus {
         // openraft refuses.
         let established = async {
             while self.state.applied().log.is_none_or(|last| last.term < observed.term) {
-                tokio::time::sleep(ESTABLISHED_POLL_INTERVAL).await;
+                tokio::time::sleep(FIRST_COMMIT_POLL_INTERVAL).await;
             }
         };
         _ = tokio::time::timeout(self.election_timeout, established).await;

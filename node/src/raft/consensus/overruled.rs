@@ -28,7 +28,8 @@ impl Consensus {
             return Ok(());
         }
         let ids = request.prev_log_id.iter().chain(request.entries.iter().map(|entry| &entry.log_id));
-        let Some(other) = ids.map(types::from_raft_log_id).find(|id| replaces(*id, applied)) else {
+        let Some(other) = ids.map(types::from_raft_log_id).find(|id| conflicts_with_applied(*id, applied))
+        else {
             return Ok(());
         };
         self.overruled.send_replace(Some(other.index));
@@ -61,6 +62,6 @@ impl Consensus {
 }
 
 /// True if the entries cannot be in the same log: `id` is from a later leader, but its index is not higher.
-fn replaces(id: LogId, applied: LogId) -> bool {
+fn conflicts_with_applied(id: LogId, applied: LogId) -> bool {
     id > applied && id.index <= applied.index
 }

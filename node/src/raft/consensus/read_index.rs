@@ -44,8 +44,8 @@ impl Consensus {
     /// On the leader: returns the read index for a follower, and sends it the entries that it must apply for
     /// that.
     pub(crate) async fn read_index_for(&self, follower: NodeId) -> Result<u64, NotLeader> {
-        self.pool.paces.hurry(follower);
-        self.read_index().await.inspect(|_| self.pool.paces.hurry(follower))
+        self.pool.paces.send_without_delay(follower);
+        self.read_index().await.inspect(|_| self.pool.paces.send_without_delay(follower))
     }
 
     /// Returns true if no other node can have been elected before this call.

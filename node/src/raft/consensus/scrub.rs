@@ -5,7 +5,7 @@
 
 use super::Consensus;
 use crate::raft::log::WITHOUT_SYNC;
-use crate::raft::log::salvage::{Record, log_files, records_at};
+use crate::raft::log::salvage::{Record, log_files, open_records_at};
 use host::fault::Fault;
 use raft_log::api::raft_log_writer::RaftLogWriter;
 use raft_log::codeq::Decode;
@@ -39,7 +39,7 @@ impl Consensus {
     }
 
     /// Verifies some records of a file, from an offset on. Returns the next offset, or none at the end.
-    pub(crate) fn check_log(&self, path: &Path, from: u64) -> Result<Option<u64>, Fault> {
+    pub(crate) fn verify_log_file_step(&self, path: &Path, from: u64) -> Result<Option<u64>, Fault> {
         let mut offset = from;
         let Err(error) = verify_records(path, &mut offset) else {
             return Ok((offset > from).then_some(offset));
@@ -61,7 +61,7 @@ impl Consensus {
     pub(crate) async fn purge_file(&self, path: &Path) -> Result<bool, Fault> {
         let this = self.clone();
         let file = path.to_path_buf();
-        host::blocking(move || this.close_file(&file))
+        host::blocking(move || this.rotate_log_file(&file))
             .await?
             .map_err(|e| Fault::io("write the Raft log", path, e))?;
 
@@ -82,7 +82,7 @@ impl Consensus {
 
     /// Makes raft-log start a new file, by filling this one with copies of the vote. raft-log has no API to
     /// rotate files.
-    fn close_file(&self, path: &Path) -> io::Result<()> {
+    fn rotate_log_file(&self, path: &Path) -> io::Result<()> {
         let is_last = || self.log_files().last().is_some_and(|(last, _)| last == path);
         while is_last() {
             let mut log = self.log.log.write();
@@ -105,7 +105,7 @@ impl Consensus {
 /// Decodes about [`STEP_BYTES`] of records, and moves the offset past each intact one.
 fn verify_records(path: &Path, offset: &mut u64) -> io::Result<()> {
     let from = *offset;
-    let mut file = records_at(path, from)?;
+    let mut file = open_records_at(path, from)?;
     while *offset < from + STEP_BYTES && !file.fill_buf()?.is_empty() {
         Record::decode(&mut file)?;
         *offset = file.stream_position()?;

@@ -20,7 +20,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const STALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The number of syncs for which a checkpoint keeps the journal busy. Their time is added to the stall
 /// timeout.
-const JOURNAL_SYNCS: u32 = 3;
+const SYNCS_PER_CHECKPOINT: u32 = 3;
 /// The minimum time without a call from a voter after which the voter counts as unable to reach this node.
 /// Each voter asks all others for their clocks at least twice in this time.
 const INBOUND_TIMEOUT: Duration = Duration::from_secs(7);
@@ -97,7 +97,7 @@ impl Consensus {
 
     /// Returns the best successor, if this leader is stalled and that voter is ahead of it.
     async fn successor_if_stalled(&self, status: &RaftStatus, progress: &LeaderProgress) -> Option<NodeId> {
-        let syncs = self.usual_sync_time() * JOURNAL_SYNCS;
+        let syncs = self.usual_sync_time() * SYNCS_PER_CHECKPOINT;
         if progress.last_progress.elapsed() < STALL_TIMEOUT.max(self.lease()) + syncs {
             return None;
         }

@@ -3,7 +3,7 @@
 //!
 //! The leader asks each candidate at that moment. A voter that cannot lead would only hand the lead back.
 
-use super::clocks::{difference, is_skewed};
+use super::clocks::{is_skewed, time_offset_ms};
 use super::{Consensus, RaftStatus, Role};
 use crate::raft::types::NodeId;
 use ledger::Stamp;
@@ -27,7 +27,7 @@ fn can_lead(response: &NodeStatusResponse, voters: &BTreeSet<NodeId>, now: Stamp
     let reachable = voters.iter().filter(|voter| !response.unreachable.contains(voter));
     matches!(response.fitness(), Fitness::Unspecified | Fitness::Fit | Fitness::CutOff)
         && reachable.count() * 2 > voters.len()
-        && !is_skewed(difference(Stamp(response.clock_ms), now))
+        && !is_skewed(time_offset_ms(Stamp(response.clock_ms), now))
 }
 
 impl Consensus {

@@ -4,7 +4,7 @@
 //! timestamp in the future would move ledger time. Both would stay for good, so such messages are refused.
 
 use super::Consensus;
-use super::clocks::{describe_skew, difference};
+use super::clocks::{describe_skew, time_offset_ms};
 use crate::raft::types::{self, InvalidData, TypeConfig, VoteBytes, is_plausible_term};
 use ledger::Stamp;
 use openraft::EntryPayload;
@@ -19,7 +19,7 @@ const MAX_STAMP_AHEAD: Duration = Duration::from_secs(60);
 /// may be the wrong one.
 const MAX_STAMP_AHEAD_UNCERTAIN: Duration = Duration::from_secs(3_600);
 /// The highest term that a node without a cluster accepts.
-const MAX_FIRST_TERM: u64 = u64::MAX / 2;
+const MAX_TERM_WITHOUT_CLUSTER: u64 = u64::MAX / 2;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct EntryStamp {
@@ -76,7 +76,7 @@ impl Consensus {
             (metrics.vote.leader_id.term, metrics.membership_config.nodes().next().is_none())
         };
         if is_plausible_term(term, known_term)
-            || (has_no_cluster && term <= MAX_FIRST_TERM)
+            || (has_no_cluster && term <= MAX_TERM_WITHOUT_CLUSTER)
             || is_plausible_term(term, self.recent_comparison().await.term)
         {
             return Ok(());
@@ -109,7 +109,7 @@ impl Consensus {
             return Ok(());
         }
 
-        let skew = describe_skew(difference(stamp, self.time()));
+        let skew = describe_skew(time_offset_ms(stamp, self.time()));
         Err(types::invalid(what, format!("entry {index} is stamped {skew} of the time")))
     }
 

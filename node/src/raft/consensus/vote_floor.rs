@@ -158,7 +158,7 @@ impl Consensus {
             }
 
             let intact = peers.iter().filter(|(_, peer)| !peer.may_be_copy).map(|(node, _)| *node).collect();
-            let mut silent = memberships.witnesses_given_intact(&intact, self.node);
+            let mut silent = memberships.quorum_peers_given_intact(&intact, self.node);
             silent.retain(|node| !peers.contains_key(node));
             if !silent.is_empty() {
                 return Err(silent);

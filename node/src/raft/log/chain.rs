@@ -5,14 +5,14 @@
 //! therefore belongs to the chain if its leader also wrote a later entry of the chain, or if a later entry of
 //! its run belongs to the chain. No other entry is taken, because a lost record may have truncated it.
 
-use super::salvage::{EntryLocation, NewLog, Run};
+use super::salvage::{EntryLocation, IntactRun, NewLog};
 use state::LogId;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 /// The log that ends in a certain entry, as far as it is known.
 #[derive(Debug)]
-pub(in crate::raft) struct Chain {
+pub(in crate::raft) struct ReconstructedLog {
     /// The entries up to this one are not needed.
     purged: Option<LogId>,
     committed: Option<LogId>,
@@ -27,12 +27,16 @@ pub(in crate::raft) struct Conflict {
     pub index: u64,
 }
 
-impl Chain {
+impl ReconstructedLog {
     /// Starts the chain that ends in `last`. Fails if that log cannot contain all `committed` entries.
-    pub fn new(last: Option<LogId>, committed: &[LogId], purged: Option<LogId>) -> Result<Chain, Conflict> {
+    pub fn new(
+        last: Option<LogId>,
+        committed: &[LogId],
+        purged: Option<LogId>,
+    ) -> Result<ReconstructedLog, Conflict> {
         let ids = last.into_iter().map(|id| (id.index, id)).collect();
         let newest = committed.iter().copied().max();
-        let mut chain = Chain { purged, committed: newest, ids, entries: BTreeMap::new() };
+        let mut chain = ReconstructedLog { purged, committed: newest, ids, entries: BTreeMap::new() };
         for id in committed {
             if last.is_none_or(|last| *id > last || id.index > last.index) {
                 return Err(Conflict { index: id.index });
@@ -54,8 +58,11 @@ impl Chain {
 
     /// Adds those entries of `runs` that belong to the chain. Returns true if the chain has gained an entry
     /// or a log id.
-    pub fn extend<'a>(&mut self, runs: impl Iterator<Item = &'a Run> + Clone) -> Result<bool, Conflict> {
-        let known = |chain: &Chain| chain.ids.len() + chain.entries.len();
+    pub fn extend<'a>(
+        &mut self,
+        runs: impl Iterator<Item = &'a IntactRun> + Clone,
+    ) -> Result<bool, Conflict> {
+        let known = |chain: &ReconstructedLog| chain.ids.len() + chain.entries.len();
         let at_first = known(self);
         loop {
             // One run may confirm the entries of another.
@@ -67,7 +74,7 @@ impl Chain {
         }
     }
 
-    fn add_run(&mut self, run: &Run) -> Result<(), Conflict> {
+    fn add_run(&mut self, run: &IntactRun) -> Result<(), Conflict> {
         let mut ids = run.entries.values().map(|location| location.id);
         let Some(newest) = ids.rfind(|id| self.contains(*id)) else { return Ok(()) };
         for (index, location) in run.entries.range(..=newest.index) {

@@ -59,10 +59,10 @@ impl GroupCommit {
 
     /// Wraps the callback of an unrelated sync that begins now, so that this sync also completes the waiting
     /// appends, first.
-    pub(super) fn piggyback(&self, on_flushed: SyncCallback) -> SyncCallback {
+    pub(super) fn attach_waiters_to_sync(&self, on_flushed: SyncCallback) -> SyncCallback {
         let Some(complete_waiting) = self.take() else { return on_flushed };
         Box::new(move |result| {
-            complete_waiting(copy_of(&result));
+            complete_waiting(clone_sync_result(&result));
             on_flushed(result);
         })
     }
@@ -73,7 +73,9 @@ impl GroupCommit {
         if waiting.is_empty() {
             return None;
         }
-        Some(Box::new(move |result| waiting.into_iter().for_each(|on_flushed| on_flushed(copy_of(&result)))))
+        Some(Box::new(move |result| {
+            waiting.into_iter().for_each(|on_flushed| on_flushed(clone_sync_result(&result)))
+        }))
     }
 
     async fn sync_after_pause(self: Arc<Self>) {
@@ -107,6 +109,6 @@ impl fmt::Debug for GroupCommit {
 }
 
 /// Clones the result of a sync, since `io::Error` is not `Clone`.
-fn copy_of(result: &io::Result<()>) -> io::Result<()> {
+fn clone_sync_result(result: &io::Result<()>) -> io::Result<()> {
     result.as_ref().copied().map_err(|error| io::Error::new(error.kind(), error.to_string()))
 }

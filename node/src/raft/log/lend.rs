@@ -1,6 +1,6 @@
 //! Serves this node's log, even if it is damaged, to a peer that repairs its own log.
 
-use super::salvage::{Run, Salvage};
+use super::salvage::{IntactRun, SalvagedLog};
 use super::{LogStore, MAX_READ_BYTES, StoredEntry};
 use crate::raft::entry_format::write_entry;
 use crate::raft::promises::position;
@@ -57,7 +57,7 @@ impl LogStore {
     }
 }
 
-impl Salvage {
+impl SalvagedLog {
     /// Reads the last entries of `wanted` from each intact run.
     pub fn lend(&self, wanted: RangeInclusive<u64>) -> pb::GetEntriesResponse {
         let mut runs = Vec::new();
@@ -82,7 +82,7 @@ impl Salvage {
         let (membership, history) = self.memberships_with(applied_membership).encode();
         pb::DescribeLogResponse {
             header: None,
-            ends: self.runs().filter_map(Run::last).map(position).collect(),
+            ends: self.runs().filter_map(IntactRun::last).map(position).collect(),
             durable: self.durable().map(position),
             leads: false,
             is_elected: false,

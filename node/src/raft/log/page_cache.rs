@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The number of bytes written between two evictions from the page cache.
-const RELEASE_INTERVAL_BYTES: usize = 4 << 20;
+const EVICTION_INTERVAL_BYTES: usize = 4 << 20;
 /// The end of the open file stays resident, because the next write would have to read its page again.
 const RESIDENT_TAIL_BYTES: u64 = 256 << 10;
 
@@ -22,23 +22,23 @@ pub(super) struct PageCacheAdvisor(AtomicUsize);
 impl PageCacheAdvisor {
     /// Counts bytes that have become durable in this folder.
     pub(super) fn record_synced(&self, bytes: usize, folder: &Path) {
-        if self.0.fetch_add(bytes, Ordering::Relaxed) + bytes >= RELEASE_INTERVAL_BYTES {
+        if self.0.fetch_add(bytes, Ordering::Relaxed) + bytes >= EVICTION_INTERVAL_BYTES {
             self.0.store(0, Ordering::Relaxed);
             // If this fails, the pages only stay in memory. The entries are durable.
-            release(folder).ok();
+            evict_log_pages(folder).ok();
         }
     }
 }
 
-fn release(folder: &Path) -> io::Result<()> {
-    for (path, length) in releasable_files(folder)? {
+fn evict_log_pages(folder: &Path) -> io::Result<()> {
+    for (path, length) in evictable_files(folder)? {
         fadvise(File::open(path)?, 0, Some(length), Advice::DontNeed)?;
     }
     Ok(())
 }
 
 /// The last two files, each with the length that no write will touch.
-fn releasable_files(folder: &Path) -> io::Result<Vec<(PathBuf, NonZero<u64>)>> {
+fn evictable_files(folder: &Path) -> io::Result<Vec<(PathBuf, NonZero<u64>)>> {
     let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)?.flatten().map(|file| file.path()).collect();
     paths.retain(|path| path.extension().is_some_and(|extension| extension == "wal"));
     paths.sort_unstable();
@@ -62,7 +62,7 @@ mod tests {
         let folder = folder.path().join("log");
         drop(LogStore::open(&folder, 1, LogSettings::default()).expect("a log"));
         let lengths =
-            || releasable_files(&folder).expect("a list").into_iter().map(|(_, length)| length.get());
+            || evictable_files(&folder).expect("a list").into_iter().map(|(_, length)| length.get());
         assert_eq!(lengths().count(), 0, "the only file is short");
         let next = File::create(folder.join("r-00_000_000_000_000_001_000.wal")).expect("a file");
         next.set_len(RESIDENT_TAIL_BYTES + 7).expect("a length");
@@ -71,6 +71,6 @@ mod tests {
             matches!(lengths[..], [7, 1..RESIDENT_TAIL_BYTES]),
             "{lengths:?}: the log's own file is whole"
         );
-        release(&folder).expect("advice");
+        evict_log_pages(&folder).expect("advice");
     }
 }

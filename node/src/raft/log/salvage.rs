@@ -55,7 +55,7 @@ pub struct EntryLocation {
 
 /// A series of intact records.
 #[derive(Debug, Default)]
-pub(in crate::raft) struct Run {
+pub(in crate::raft) struct IntactRun {
     /// The run has all entries after this log id. `Some(None)` means all entries from the beginning of the
     /// log, and `None` that the run has no record that shows its position.
     pub anchor: Option<Option<LogId>>,
@@ -66,7 +66,7 @@ pub(in crate::raft) struct Run {
     membership: Option<RaftLogId>,
 }
 
-impl Run {
+impl IntactRun {
     pub fn last(&self) -> Option<LogId> {
         self.entries.values().next_back().map(|location| location.id).or(self.anchor.flatten())
     }
@@ -74,12 +74,12 @@ impl Run {
 
 /// The readable records of a log.
 #[derive(Debug, Default)]
-pub struct Salvage {
+pub struct SalvagedLog {
     dir: PathBuf,
     /// The runs before the last, each of which ends at damage.
-    earlier: Vec<Run>,
+    earlier: Vec<IntactRun>,
     /// The last run.
-    run: Run,
+    run: IntactRun,
     vote: Option<VoteBytes>,
     /// The node that owns the log, according to the file headers.
     owner: Option<NodeId>,
@@ -119,7 +119,7 @@ pub(in crate::raft) fn log_files(dir: &Path) -> Result<Vec<LogFile>, Fault> {
 }
 
 /// Opens a file for reading records from an offset on.
-pub(in crate::raft) fn records_at(path: &Path, offset: u64) -> io::Result<BufReader<host::FileReader>> {
+pub(in crate::raft) fn open_records_at(path: &Path, offset: u64) -> io::Result<BufReader<host::FileReader>> {
     host::FileReader::open(path, offset).map(BufReader::new)
 }
 
@@ -163,16 +163,16 @@ impl EntryLocation {
     }
 }
 
-impl Salvage {
+impl SalvagedLog {
     /// Reads the log in a folder. Nothing is changed.
-    pub fn read(dir: &Path) -> Result<Salvage, Fault> {
+    pub fn read(dir: &Path) -> Result<SalvagedLog, Fault> {
         let copied_vote = VoteCopy::next_to(dir).read();
         files::damage_of(copied_vote.clone())?;
-        let mut salvage = Salvage {
+        let mut salvage = SalvagedLog {
             dir: dir.to_path_buf(),
             copied_vote: copied_vote.ok().flatten(),
             synced: SyncedMark::next_to(dir).read()?,
-            ..Salvage::default()
+            ..SalvagedLog::default()
         };
         let files = log_files(dir)?;
         let mut previous_end = None;
@@ -304,12 +304,12 @@ impl Salvage {
 
     /// The index that the state must have applied for the lost entries to be unnecessary. None if the end of
     /// the log is damaged.
-    pub fn required_index(&self) -> Option<u64> {
+    pub fn required_applied_index(&self) -> Option<u64> {
         let anchor = self.run.anchor.filter(|_| !self.is_cut_short())?;
         Some(anchor.map_or(0, |anchor| anchor.index))
     }
 
-    pub(in crate::raft) fn runs(&self) -> impl DoubleEndedIterator<Item = &Run> + Clone {
+    pub(in crate::raft) fn runs(&self) -> impl DoubleEndedIterator<Item = &IntactRun> + Clone {
         self.earlier.iter().chain([&self.run])
     }
 
@@ -330,7 +330,7 @@ impl Salvage {
 
     /// The last entry that can be read, or that was purged.
     pub fn last(&self) -> Option<LogId> {
-        self.runs().rev().find_map(Run::last)
+        self.runs().rev().find_map(IntactRun::last)
     }
 
     /// Finds the entry that the most advanced of these logs has, or had, at an index.
@@ -338,7 +338,7 @@ impl Salvage {
     /// It may come from any of the logs, if it is certain to be the same entry. That is so if it is
     /// committed, or if its leader also wrote the next readable entry of the most advanced log: a leader
     /// writes only one entry at each index.
-    pub fn entry_of<'a>(logs: &[&'a Salvage], index: u64) -> Option<&'a EntryLocation> {
+    pub fn most_advanced_entry_at<'a>(logs: &[&'a SalvagedLog], index: u64) -> Option<&'a EntryLocation> {
         let most_advanced = logs.iter().max_by_key(|log| log.last())?;
         let newest = most_advanced.runs().rfind(|run| run.last().is_some())?;
         let following =
@@ -347,7 +347,7 @@ impl Salvage {
             following
                 .is_some_and(|next| next.term == id.term && next.node == id.node && next.index >= id.index)
         };
-        let is_confirmed = |run: &Run, id: LogId| {
+        let is_confirmed = |run: &IntactRun, id: LogId| {
             precedes_following(id) || run.committed.is_some_and(|last| last.index >= index)
         };
         let mut runs = logs.iter().flat_map(|log| log.runs());
@@ -401,7 +401,7 @@ impl Salvage {
         &self,
         previous: Option<LogId>,
         entries: Vec<Entry>,
-    ) -> Result<Run, Fault> {
+    ) -> Result<IntactRun, Fault> {
         let staging = self.dir.with_file_name(STAGING_DIR);
         files::make_dir(&staging)?;
         let path: Arc<Path> = staging.join(FETCHED_ENTRIES_FILE).into();
@@ -409,7 +409,7 @@ impl Salvage {
         let mut file = File::options().append(true).create(true).open(&path).map_err(failed)?;
         let mut offset = file.metadata().map_err(failed)?.len();
 
-        let mut run = Run { anchor: previous.map(Some), ..Run::default() };
+        let mut run = IntactRun { anchor: previous.map(Some), ..IntactRun::default() };
         for entry in entries {
             let id = types::from_raft_log_id(&entry.log_id);
             let mut record = Vec::new();
@@ -424,7 +424,7 @@ impl Salvage {
     }
 
     /// The contents of a new log that begins after an applied entry, which must have reached
-    /// [`Salvage::required_index`].
+    /// [`SalvagedLog::required_applied_index`].
     pub fn after(&self, last_applied: Option<LogId>) -> NewLog {
         // If the run has another entry at the applied index, all its later entries have been replaced, too.
         let run = &self.run;
@@ -477,7 +477,7 @@ impl Salvage {
 pub fn repair_vote_copy(dir: &Path) -> Result<Option<Fault>, Fault> {
     let copy = VoteCopy::next_to(dir);
     let Err(damage @ Fault::Corrupt { .. }) = copy.read() else { return Ok(None) };
-    let log = Salvage::read(dir)?;
+    let log = SalvagedLog::read(dir)?;
     if log.is_damaged() || log.is_torn {
         return Err(damage);
     }

@@ -1,7 +1,7 @@
 //! The calls with which a node asks its peers about their logs.
 
 use crate::raft::entry_format::read_entry;
-use crate::raft::log::salvage::Run;
+use crate::raft::log::salvage::IntactRun;
 use crate::raft::memberships::Memberships;
 use crate::raft::promises::log_id;
 use crate::raft::transport::{ConnectionPool, TrafficClass};
@@ -43,7 +43,7 @@ impl TryFrom<pb::DescribeLogResponse> for PeerLog {
 }
 
 /// The reason why a peer has not described its log.
-pub(super) enum Refusal {
+pub(super) enum DescribeLogError {
     Silent,
     /// This node was removed from the cluster, or its addition was never committed.
     Removed,
@@ -53,19 +53,26 @@ pub(super) enum Refusal {
 pub(super) async fn describe_logs(
     pool: &ConnectionPool,
     peers: &BTreeMap<NodeId, Member>,
-) -> Vec<(NodeId, Result<PeerLog, Refusal>)> {
+) -> Vec<(NodeId, Result<PeerLog, DescribeLogError>)> {
     let calls =
         peers.iter().map(|(node, member)| async move { (*node, describe_log(pool, *node, member).await) });
     futures::future::join_all(calls).await
 }
 
-async fn describe_log(pool: &ConnectionPool, node: NodeId, member: &Member) -> Result<PeerLog, Refusal> {
-    let mut client = pool.client(node, member, TrafficClass::Control).map_err(|_| Refusal::Silent)?;
+async fn describe_log(
+    pool: &ConnectionPool,
+    node: NodeId,
+    member: &Member,
+) -> Result<PeerLog, DescribeLogError> {
+    let mut client =
+        pool.client(node, member, TrafficClass::Control).map_err(|_| DescribeLogError::Silent)?;
     let request = pb::DescribeLogRequest { header: Some(pool.header(node, member)) };
     match timeout(DESCRIBE_TIMEOUT, client.describe_log(request)).await {
-        Ok(Ok(response)) => response.into_inner().try_into().map_err(|_| Refusal::Silent),
-        Ok(Err(error)) if status::reason_of(&error) == Some(Reason::NodeRemoved) => Err(Refusal::Removed),
-        Ok(Err(_)) | Err(_) => Err(Refusal::Silent),
+        Ok(Ok(response)) => response.into_inner().try_into().map_err(|_| DescribeLogError::Silent),
+        Ok(Err(error)) if status::reason_of(&error) == Some(Reason::NodeRemoved) => {
+            Err(DescribeLogError::Removed)
+        }
+        Ok(Err(_)) | Err(_) => Err(DescribeLogError::Silent),
     }
 }
 
@@ -84,7 +91,7 @@ pub(super) struct FetchedRun {
 
 impl FetchedRun {
     /// True if a stored run has the same entries.
-    pub fn is_same_as(&self, stored: &Run) -> bool {
+    pub fn is_same_as(&self, stored: &IntactRun) -> bool {
         let last = self.entries.last().map(|entry| types::from_raft_log_id(&entry.log_id));
         stored.last() == last
             && stored.entries.len() == self.entries.len()

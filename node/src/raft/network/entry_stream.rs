@@ -7,10 +7,10 @@
 //! ```
 
 use super::flow_control::SendWindow;
-use super::response::{RpcError, decode_append_response, unreachable};
+use super::response::{RpcError, decode_append_response, unreachable_error};
 use crate::raft::entry_format::entry_size;
 use crate::raft::message::{AppendResponseBody, encode_append};
-use crate::raft::pacing::Pace;
+use crate::raft::pacing::Pacer;
 use crate::raft::types::{Entry, TypeConfig};
 use bytes::Bytes;
 use futures::future::{BoxFuture, Fuse};
@@ -57,7 +57,7 @@ pub(super) fn encode_requests<S>(
     first: AppendEntriesRequest<TypeConfig>,
     input: S,
     header: Option<PeerHeader>,
-    pace: &Pace,
+    pace: &Pacer,
     window: Arc<SendWindow>,
 ) -> impl Stream<Item = AppendStreamRequest> + Send + use<S>
 where
@@ -65,9 +65,10 @@ where
 {
     window.reset();
     let input = futures::stream::once(std::future::ready(first)).chain(input).boxed();
-    let input = pace.apply_to(coalesce_commits(input).boxed()).fuse().boxed();
+    let input = pace.throttle_requests(coalesce_commits(input).boxed()).fuse().boxed();
     // openraft opens no new stream until the follower has closed this one, so closing needs a timeout, too.
-    let end = futures::stream::once(window.clone().reserve_end()).filter_map(|()| std::future::ready(None));
+    let end =
+        futures::stream::once(window.clone().reserve_stream_end()).filter_map(|()| std::future::ready(None));
     let encoder = StreamEncoder { input, pending: VecDeque::new(), is_first: true, window };
     let messages = futures::stream::unfold(encoder, StreamEncoder::next);
     let request = move |(position, body)| {
@@ -164,7 +165,7 @@ impl SendPump {
     }
 
     /// Passes messages on until `other` is done, and returns its result.
-    pub(super) async fn drive_while<T>(&mut self, other: impl Future<Output = T>) -> T {
+    pub(super) async fn drive_until<T>(&mut self, other: impl Future<Output = T>) -> T {
         let mut other = std::pin::pin!(other);
         tokio::select! {
             biased;
@@ -204,11 +205,11 @@ impl OpenStream {
     /// time.
     async fn next_response(&mut self, term: u64) -> Option<Result<AppendResponseBody, RpcError>> {
         let OpenStream { pump, responses, window } = self;
-        let response = pump.drive_while(async {
+        let response = pump.drive_until(async {
             tokio::select! {
                 biased;
-                response = responses.message() => response.map_err(|status| unreachable(&status)),
-                elapsed = window.ack_timeout() => Err(unreachable(&elapsed)),
+                response = responses.message() => response.map_err(|status| unreachable_error(&status)),
+                elapsed = window.wait_for_ack_timeout() => Err(unreachable_error(&elapsed)),
             }
         });
         match response.await.transpose()? {

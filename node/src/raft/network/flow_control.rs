@@ -103,7 +103,7 @@ impl SendWindow {
 
     /// Counts the end of a stream as a message in flight, which times out unless the follower ends the
     /// stream, too.
-    pub async fn reserve_end(self: Arc<Self>) {
+    pub async fn reserve_stream_end(self: Arc<Self>) {
         self.reserve(1).await;
     }
 
@@ -130,7 +130,7 @@ impl SendWindow {
 
     /// Returns when an acknowledgement is overdue, and shrinks the window. It never returns while nothing is
     /// in flight.
-    pub async fn ack_timeout(&self) -> AckTimeout {
+    pub async fn wait_for_ack_timeout(&self) -> AckTimeout {
         loop {
             let deadline = self.0.borrow().deadline();
             if deadline.is_some_and(|deadline| deadline <= Instant::now()) {
@@ -204,13 +204,13 @@ mod tests {
             window.reset();
             window.reserve(4 << 20).await;
             let started = Instant::now();
-            window.ack_timeout().await;
+            window.wait_for_ack_timeout().await;
             started.elapsed()
         };
         let first = attempt().await;
         assert!(attempt().await >= first * 3);
         window.reset();
-        let silence = tokio::time::timeout(ACK_TIMEOUT * 100, window.ack_timeout()).await;
+        let silence = tokio::time::timeout(ACK_TIMEOUT * 100, window.wait_for_ack_timeout()).await;
         assert!(silence.is_err(), "nothing is on its way");
     }
 }

@@ -5,7 +5,7 @@
 //! file is sent in chunks, and an interrupted transfer resumes at the follower's offset.
 
 use super::PeerNetwork;
-use super::response::{RpcError, await_response, check_term, failed, unreachable};
+use super::response::{RpcError, await_response, check_term, peer_failed_error, unreachable_error};
 use crate::raft::transport::{OutgoingSnapshot, TrafficClass};
 use crate::raft::types::{self, TypeConfig, Vote, VoteBytes};
 use bytes::Bytes;
@@ -62,10 +62,10 @@ impl PeerNetwork {
             if sent.as_ref().is_err_and(host::is_disk_error) {
                 self.pool.transfers.record_snapshot_failure();
             }
-            sent.map_err(|error| failed(&error))
+            sent.map_err(|error| peer_failed_error(&error))
         };
         let call = client.install_snapshot(ReceiverStream::new(chunks));
-        let call = async { call.await.map_err(|status| unreachable(&status)) };
+        let call = async { call.await.map_err(|status| unreachable_error(&status)) };
         let keep_alive = async {
             loop {
                 tokio::time::sleep(SNAPSHOT_TIMEOUT).await;
@@ -81,7 +81,7 @@ impl PeerNetwork {
         self.pool.transfers.record_entries(self.to, snapshot.applied.index());
         let body = response.into_inner().body;
         let peer_vote: VoteBytes =
-            types::decode("a snapshot's answer", &body).map_err(|error| failed(&error))?;
+            types::decode("a snapshot's answer", &body).map_err(|error| peer_failed_error(&error))?;
         check_term(peer_vote, vote.leader_id.term)?;
         Ok(SnapshotResponse { vote: peer_vote.into() })
     }
@@ -102,11 +102,11 @@ impl PeerNetwork {
             Some(outgoing) => Ok(outgoing),
             None => OutgoingSnapshot::open(snapshot).map(Arc::new),
         };
-        match host::blocking(open).await.map_err(|error| failed(&error))? {
+        match host::blocking(open).await.map_err(|error| peer_failed_error(&error))? {
             Ok(outgoing) => Ok(PreparedSnapshot { outgoing, name, offset: response.offset }),
             Err(fault) => {
                 self.pool.transfers.record_snapshot_failure();
-                Err(failed(&fault))
+                Err(peer_failed_error(&fault))
             }
         }
     }

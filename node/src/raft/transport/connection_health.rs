@@ -85,7 +85,7 @@ struct MonitoredBody {
 }
 
 /// Reports the frames of a body from now on.
-pub(super) fn monitored(body: Body, health: &Arc<ConnectionHealth>, kind: BodyKind) -> Body {
+pub(super) fn monitor_body(body: Body, health: &Arc<ConnectionHealth>, kind: BodyKind) -> Body {
     let body = MonitoredBody { body, health: health.clone(), kind };
     let next = async |mut body: MonitoredBody| Some((body.next().await?, body));
     Body::new(StreamBody::new(futures::stream::unfold(body, next)))
@@ -141,7 +141,7 @@ mod tests {
             let health = Arc::new(ConnectionHealth::new());
             health.request_sent();
             let frames = futures::stream::iter(frames.into_iter().map(Ok::<_, Status>));
-            let mut body = monitored(Body::new(StreamBody::new(frames)), &health, kind);
+            let mut body = monitor_body(Body::new(StreamBody::new(frames)), &health, kind);
             while body.frame().await.is_some() {}
             let state = health.0.lock();
             (state.waiting_since.is_none(), state.unexpected_status)

@@ -1,8 +1,8 @@
 //! Turns the autopilot on or off, for operators. Like a change of the members, only the leader does this.
 
 use super::ClusterService;
-use super::members::{ChangeRequest, membership_changing, unknown_member};
-use crate::autopilot::{AutopilotSettings, RULE_LEVEL, with_settings};
+use super::members::{ChangeRequest, membership_changing_error, unknown_member};
+use crate::autopilot::{AutopilotSettings, MIN_RULE_LEVEL, with_settings};
 use proto::status;
 use proto::v1::{self as pb, Reason};
 use tonic::Status;
@@ -25,10 +25,10 @@ impl ClusterService {
 
         let members = with_settings(raft_status.members.clone(), settings.as_ref());
         let committed = self.shared.consensus.set_members(members, &raft_status).await;
-        let index = committed.map_err(|error| membership_changing(&error))?;
+        let index = committed.map_err(|error| membership_changing_error(&error))?;
         // Makes this node's autopilot see the new settings before the operator's next command can transfer
         // leadership.
-        self.shared.tasks.autopilot.led_ago();
+        self.shared.tasks.autopilot.track_time_since_leading();
 
         let change = describe(settings.as_ref());
         tracing::info!(change, by = operator, index, "the autopilot is set");
@@ -41,11 +41,11 @@ impl ClusterService {
     /// Refuses the settings while a node may run, or go back to, a program that cannot read them.
     async fn check_programs_know_autopilot(&self) -> Result<(), Status> {
         self.shared.wait_until_fresh(None).await?;
-        if self.shared.state.rule_level() >= RULE_LEVEL {
+        if self.shared.state.rule_level() >= MIN_RULE_LEVEL {
             return Ok(());
         }
         let message = format!(
-            "the autopilot needs the rules of level {RULE_LEVEL}: upgrade all nodes, then gongji upgrade finalize"
+            "the autopilot needs the rules of level {MIN_RULE_LEVEL}: upgrade all nodes, then gongji upgrade finalize"
         );
         Err(status::status(Reason::MemberTooOld, &message))
     }

@@ -5,7 +5,7 @@
 
 use super::{ClusterService, POLL_INTERVAL};
 use crate::listener::Origin;
-use crate::peers::{NEWEST_DIGEST, STATUS_TIMEOUT, StatusDetail};
+use crate::peers::{NEWEST_DIGEST_INDEX, STATUS_TIMEOUT, StatusDetail};
 use crate::raft::clocks::describe_skew;
 use crate::raft::{Member, NodeId, RaftStatus};
 use crate::service::{node_status, revocations};
@@ -31,7 +31,7 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(8);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long to wait for a new leader to hear from all its voters.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);
+const VOTER_CONTACT_TIMEOUT: Duration = Duration::from_secs(2);
 
 type NodeClient = pb::cluster_client::ClusterClient<Channel>;
 
@@ -58,7 +58,7 @@ impl ClusterService {
         description: &str,
         operator: &str,
     ) -> Result<u64, Status> {
-        let index = commit.await.map_err(|error| membership_changing(&error))?;
+        let index = commit.await.map_err(|error| membership_changing_error(&error))?;
         tracing::info!(node, change = description, by = operator, index, "the members have changed");
         if let Some(log) = &self.shared.audit_log {
             log.record(operator, &format!("node/{node} {description}"), &format!("at index {index}"));
@@ -76,7 +76,7 @@ impl ClusterService {
 
         let index = match raft_status.members.get(&node) {
             Some(existing) if (&existing.peer, &existing.api) == (&member.peer, &member.api) => {
-                self.verify_instance(node, member, existing).await?;
+                self.verify_data_dir_id(node, member, existing).await?;
                 raft_status.membership.map_or(0, |at| at.index)
             }
             Some(existing) => {
@@ -87,7 +87,7 @@ impl ClusterService {
                 if self.removed_members(&raft_status).await?.contains(&node) {
                     return Err(status::status(Reason::MemberRemoved, &format!("node {node} was removed")));
                 }
-                let member = self.identify(node, member).await?;
+                let member = self.identify_member(node, member).await?;
                 self.join_peer(node, &member).await?;
                 let added = self.shared.consensus.add_learner(node, member, &raft_status);
                 self.commit_change(added, node, "added as a learner", &operator).await?
@@ -127,22 +127,22 @@ impl ClusterService {
         let mut applied = self.shared.applied.clone();
         let since = raft_status.membership.map_or(0, |at| at.index);
         let decided =
-            tokio::time::timeout(SETTLE_TIMEOUT, applied.wait_for(|applied| *applied >= since)).await;
+            tokio::time::timeout(VOTER_CONTACT_TIMEOUT, applied.wait_for(|applied| *applied >= since)).await;
         if !matches!(decided, Ok(Ok(_))) {
-            return Err(membership_changing("the last change of the members is not decided yet"));
+            return Err(membership_changing_error("the last change of the members is not decided yet"));
         }
         let removed = crate::raft::removed_nodes(&self.shared.state.applied().membership);
         removed.map_err(|error| Status::internal(error.to_string()))
     }
 
     /// Identifies a member, and checks that it still has the data directory that the membership names.
-    async fn verify_instance(
+    async fn verify_data_dir_id(
         &self,
         node: NodeId,
         member: Member,
         existing: &Member,
     ) -> Result<Member, Status> {
-        let member = self.identify(node, member).await?;
+        let member = self.identify_member(node, member).await?;
         if member.instance != existing.instance {
             let message = format!("node {node} at {member} has another data directory");
             return Err(status::status(Reason::WrongInstance, &message));
@@ -152,7 +152,7 @@ impl ClusterService {
 
     /// Asks a node for its id and the id of its data directory, at its address for clients. Returns its entry
     /// for the membership.
-    pub(super) async fn identify(&self, node: NodeId, member: Member) -> Result<Member, Status> {
+    pub(super) async fn identify_member(&self, node: NodeId, member: Member) -> Result<Member, Status> {
         let absent = |reason: &str| {
             let message = format!("node {node} at {}, its address for clients: {reason}", member.api);
             status::status(Reason::MemberAbsent, &message)
@@ -182,7 +182,13 @@ impl ClusterService {
             status::status(Reason::MemberAbsent, &message)
         };
         let ask = || {
-            self.shared.peers.fetch_status_at(node, member, NEWEST_DIGEST, StatusDetail::Full, JOIN_TIMEOUT)
+            self.shared.peers.fetch_status_at(
+                node,
+                member,
+                NEWEST_DIGEST_INDEX,
+                StatusDetail::Full,
+                JOIN_TIMEOUT,
+            )
         };
         let response = match ask().await {
             // Retries once, because the pool may have a stale connection to this address.
@@ -214,7 +220,7 @@ impl ClusterService {
         let (node, member) = member_from_proto("member", request.member.as_ref())?;
         let raft_status = self.wait_for_status(node, |_| true).await?;
         let existing = raft_status.members.get(&node).ok_or_else(|| unknown_member(node))?;
-        let member = self.verify_instance(node, member, existing).await?;
+        let member = self.verify_data_dir_id(node, member, existing).await?;
         self.join_peer(node, &member).await?;
         let moved = self.shared.consensus.set_member(node, member, &raft_status);
         Ok(pb::MoveResponse { index: self.commit_change(moved, node, "moved", &operator).await? })
@@ -264,7 +270,7 @@ impl ClusterService {
         // A leader does not demote itself. It transfers the leadership, and redirects the operator.
         if node == raft_status.node && raft_status.voters.contains(&node) {
             let next = self.shared.consensus.transfer_leadership(None, HAND_OVER_TIMEOUT).await;
-            let next = next.map_err(|reason| not_handed_over(&reason))?;
+            let next = next.map_err(|reason| not_handed_over_error(&reason))?;
             return Err(self.redirect_to_leader(next, raft_status.members.get(&next)));
         }
         let demoted = self.shared.consensus.demote(node, &raft_status);
@@ -320,10 +326,10 @@ impl ClusterService {
         {
             // With a skewed clock, it would step down at once.
             let clock = describe_skew(skew_ms);
-            return Err(not_handed_over(&format!("the clock of node {node} is {clock}: set it first")));
+            return Err(not_handed_over_error(&format!("the clock of node {node} is {clock}: set it first")));
         }
         let handed_over = self.shared.consensus.transfer_leadership(to, HAND_OVER_TIMEOUT).await;
-        Ok(pb::HandOverResponse { leader: handed_over.map_err(|reason| not_handed_over(&reason))? })
+        Ok(pb::HandOverResponse { leader: handed_over.map_err(|reason| not_handed_over_error(&reason))? })
     }
 
     /// Returns the Raft status for a change of a member. Waits a moment until `condition` is true, because a
@@ -339,7 +345,7 @@ impl ClusterService {
             if !raft_status.members.contains_key(&node) {
                 return Err(unknown_member(node));
             }
-            if condition(&raft_status) || started.elapsed() >= SETTLE_TIMEOUT {
+            if condition(&raft_status) || started.elapsed() >= VOTER_CONTACT_TIMEOUT {
                 return Ok(raft_status);
             }
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -384,11 +390,11 @@ struct QuorumShortfall {
     needed: usize,
 }
 
-pub(super) fn membership_changing(error: &str) -> Status {
+pub(super) fn membership_changing_error(error: &str) -> Status {
     status::status(Reason::MembershipChanging, error)
 }
 
-fn not_handed_over(reason: &str) -> Status {
+fn not_handed_over_error(reason: &str) -> Status {
     status::status(Reason::NotHandedOver, reason)
 }
 

@@ -11,7 +11,7 @@
 use crate::raft::network::SNAPSHOT_TIMEOUT;
 use crate::raft::transport::{ConnectionPool, PeerChannel, TrafficClass};
 use crate::raft::{Member, NodeId, SnapshotProgress};
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use crate::service::{check_free_space, task_status};
 use bytes::Bytes;
 use futures::StreamExt;
@@ -59,7 +59,7 @@ struct PartSource<'a> {
 }
 
 /// The response of a source, with its measured throughput.
-struct Fetched {
+struct FetchedParts {
     response: pb::GetPartsResponse,
     bytes_per_second: f64,
 }
@@ -76,7 +76,7 @@ impl<'a> PartSource<'a> {
     }
 
     /// Fetches as many of these parts as fit into the window, and adapts the window to the response time.
-    async fn fetch_parts(&mut self, wanted: &[PartId]) -> Result<Fetched, Status> {
+    async fn fetch_parts(&mut self, wanted: &[PartId]) -> Result<FetchedParts, Status> {
         let request = pb::GetPartsRequest {
             header: self.header(),
             wanted: codec::encode(&wanted).into(),
@@ -90,7 +90,7 @@ impl<'a> PartSource<'a> {
             if elapsed < TARGET_RESPONSE_TIME { self.window_bytes * 2 } else { self.window_bytes / 2 };
         self.window_bytes = window.clamp(MIN_WINDOW_BYTES, MAX_WINDOW_BYTES);
         let bytes_per_second = total_bytes(&response.parts) as f64 / elapsed.as_secs_f64().max(1e-6);
-        Ok(Fetched { response, bytes_per_second })
+        Ok(FetchedParts { response, bytes_per_second })
     }
 
     fn header(&self) -> Option<pb::PeerHeader> {
@@ -148,7 +148,7 @@ struct PartFetcher<'a> {
 /// Completes the snapshot whose list of pages has arrived from the leader. `members` is the leader's
 /// membership, encoded.
 pub(super) async fn fetch_from_leader(
-    shared: &Shared,
+    shared: &NodeContext,
     list: PathBuf,
     leader: NodeId,
     members: &[u8],
@@ -200,7 +200,8 @@ pub(crate) async fn pull_snapshot(
     let cluster = pool.cluster();
     let path = list.clone();
     let begin = move || {
-        files::replace(&path, &bytes).and_then(|()| IncomingSnapshot::without_state(&dir, &path, cluster))
+        files::replace(&path, &bytes)
+            .and_then(|()| IncomingSnapshot::open_without_state(&dir, &path, cluster))
     };
     let incoming = host::blocking(begin).await.map_err(task_status)?.map_err(data_loss)?;
     let members = members.clone().into_iter().collect();
@@ -290,7 +291,7 @@ impl<'a> PartFetcher<'a> {
     /// range.
     async fn next_missing_parts(&mut self) -> Result<Option<Vec<PartId>>, Status> {
         let (range, snapshot) =
-            self.with_incoming(|incoming| Ok((incoming.next_range()?, incoming.id()))).await?;
+            self.with_incoming(|incoming| Ok((incoming.next_differing_range()?, incoming.id()))).await?;
         let Some(Range { start: from, end: until }) = range else { return Ok(None) };
         let request = pb::ListPartsRequest {
             header: self.owner.header(),
@@ -300,7 +301,7 @@ impl<'a> PartFetcher<'a> {
         };
         let listed = with_timeout(self.owner.client()?.list_parts(request)).await?.parts;
         let owners_parts = codec::decode(&listed).map_err(|error| Status::data_loss(error.to_string()))?;
-        self.with_incoming(move |incoming| incoming.missing_parts(&from, &until, owners_parts))
+        self.with_incoming(move |incoming| incoming.prune_and_list_missing(&from, &until, owners_parts))
             .await
             .map(Some)
     }
@@ -352,9 +353,9 @@ impl<'a> PartFetcher<'a> {
             // Wait for a response. A source that fails is dropped, but the transfer cannot do without the
             // owner.
             let Some((result, source, mut batch)) = in_flight.next().await else { break };
-            let Fetched { response, bytes_per_second } = match result {
+            let FetchedParts { response, bytes_per_second } = match result {
                 Ok(fetched) if !fetched.response.parts.is_empty() => fetched,
-                Ok(_) if source.node == owner => return Err(owner_lacks_part()),
+                Ok(_) if source.node == owner => return Err(owner_lacks_part_error()),
                 Err(error) if source.node == owner => return Err(error),
                 _ => {
                     rates.remove(&source.node);
@@ -369,7 +370,7 @@ impl<'a> PartFetcher<'a> {
             let parts: Vec<_> = batch.drain(..count).zip(response.parts).collect();
             let mut missing = self.with_incoming(|incoming| incoming.store_parts(parts)).await?;
             if source.node == owner && !missing.is_empty() {
-                return Err(owner_lacks_part());
+                return Err(owner_lacks_part_error());
             }
             stored_count += (count - missing.len()) as u64;
             owner_only.append(&mut missing);
@@ -383,13 +384,13 @@ impl<'a> PartFetcher<'a> {
 
     /// Estimates the progress from the pages that were compared and the share of their parts that is stored.
     fn report_progress(&self, stored_count: u64, listed_count: u64) {
-        let compared = self.incoming.as_ref().map_or(0, IncomingSnapshot::compared_pages);
+        let compared = self.incoming.as_ref().map_or(0, IncomingSnapshot::compared_page_count);
         let pages = self.incoming.as_ref().map_or(0, IncomingSnapshot::page_count);
         let done = PROGRESS_STEPS_PER_PAGE * compared * stored_count / listed_count.max(1);
         self.progress.record_received(done, PROGRESS_STEPS_PER_PAGE * pages + 1);
     }
 }
 
-fn owner_lacks_part() -> Status {
+fn owner_lacks_part_error() -> Status {
     Status::data_loss("a node does not have a part of its own snapshot")
 }

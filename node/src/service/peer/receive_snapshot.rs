@@ -7,7 +7,7 @@ use super::PeerService;
 use super::fetch_parts::fetch_from_leader;
 use crate::raft::SnapshotProgress;
 use crate::raft::network::SNAPSHOT_TIMEOUT;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use crate::service::{check_free_space, task_status};
 use proto::status;
 use proto::v1::{self as pb, Reason};
@@ -95,7 +95,7 @@ impl PeerService {
 
 /// Returns the file for a snapshot that is being received. Checks the name, because it comes from
 /// another node.
-pub(super) fn receive_path(shared: &Shared, name: &str) -> Result<PathBuf, Status> {
+pub(super) fn receive_path(shared: &NodeContext, name: &str) -> Result<PathBuf, Status> {
     let is_valid = !name.is_empty()
         && name.len() <= MAX_NAME_BYTES
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_');

@@ -4,7 +4,7 @@
 //! names of their parts, and then fetches the parts that it lacks. `fetch_parts` is the peer's side.
 
 use crate::raft::NodeId;
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use crate::service::task_status;
 use bytes::Bytes;
 use host::fault::Fault;
@@ -26,7 +26,7 @@ const APPLY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Offers a snapshot to a peer, and returns the list of its pages. The snapshot is retained for as long as
 /// the peer fetches its parts.
 pub(super) async fn serve_snapshot(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     to: NodeId,
     request: &pb::GetSnapshotRequest,
 ) -> Result<Bytes, Status> {
@@ -55,7 +55,7 @@ pub(super) async fn serve_snapshot(
 }
 
 /// Finds or builds a snapshot that covers an index, and pins it for a peer. Returns the list of its pages.
-fn offer_snapshot(shared: &Shared, to: NodeId, index: u64) -> Result<Vec<u8>, Fault> {
+fn offer_snapshot(shared: &NodeContext, to: NodeId, index: u64) -> Result<Vec<u8>, Fault> {
     // An existing snapshot is preferred: the peer then applies more entries itself, and has no gap in its
     // journal.
     let snapshot = match shared.state.current_snapshot()? {
@@ -67,7 +67,7 @@ fn offer_snapshot(shared: &Shared, to: NodeId, index: u64) -> Result<Vec<u8>, Fa
 
 /// Returns the encoded names of the parts in a key range of a snapshot that is being transferred.
 pub(super) async fn list_parts(
-    shared: &Shared,
+    shared: &NodeContext,
     to: NodeId,
     request: pb::ListPartsRequest,
 ) -> Result<Bytes, Status> {
@@ -85,7 +85,7 @@ pub(super) async fn list_parts(
 /// Serves as many of the requested parts as fit into a response, from this node's state or from a snapshot
 /// that is being transferred.
 pub(super) async fn serve_parts(
-    shared: &Shared,
+    shared: &NodeContext,
     to: NodeId,
     request: &pb::GetPartsRequest,
 ) -> Result<Vec<Bytes>, Status> {

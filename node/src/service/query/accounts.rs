@@ -8,7 +8,7 @@ use ::ledger::query::accounts::{self, AccountSums, Keeper};
 use ::ledger::query::book;
 use ::ledger::state::BookingKey;
 use ::ledger::{Caller, Province, State};
-use list::{AccountList, Part};
+use list::{AccountList, ListChunk};
 use proto::status;
 use proto::v1::{self as pb, Reason, list_accounts_request};
 use tonic::codegen::BoxStream;
@@ -30,11 +30,11 @@ impl QueryCall<'_> {
         // An area may see its booking even after the person has moved away.
         let checked = self.viewer.check_parties(&state, &Parties::area(area));
         let checked = checked
-            .or_else(|| Some(self.viewer.check(&state, record.person)?.covers(())))
+            .or_else(|| Some(self.viewer.check(&state, record.person)?.with_covered_answer(())))
             .ok_or_else(absent)?;
-        self.note_access_to(&state, record.person);
+        self.buffer_person_access(&state, record.person);
         let booking = Some(wire::booking_to_proto(&state, area, Some(reference), record));
-        Ok(checked.covers(pb::GetBookingResponse { header, booking }))
+        Ok(checked.with_covered_answer(pb::GetBookingResponse { header, booking }))
     }
 
     pub async fn list_accounts(
@@ -59,8 +59,12 @@ impl QueryCall<'_> {
         request: pb::ListBookAccountsRequest,
     ) -> Answered<Checked<BoxStream<pb::ListBookAccountsResponse>>> {
         let province = wire::province_from_proto("province", &request.province).map_err(invalid_field)?;
-        self.open_list(Keeper::Province(province), request.consistency, Book { province, outside: false })
-            .await
+        self.open_list(
+            Keeper::Province(province),
+            request.consistency,
+            BookAccountList { province, outside: false },
+        )
+        .await
     }
 
     /// Starts to stream the accounts of an area or a province, if the viewer may read them.
@@ -76,7 +80,7 @@ impl QueryCall<'_> {
             Keeper::Area(area) => format!("the accounts of {area}"),
             Keeper::Province(province) => format!("the accounts of {province}"),
         });
-        Ok(checked.covers(list::open(self.shared, self.viewer.origin, list)?))
+        Ok(checked.with_covered_answer(list::open(self.shared, self.viewer.origin, list)?))
     }
 
     /// Refuses a viewer who may not list these accounts. Refuses unknown codes, too, because an empty list
@@ -124,19 +128,22 @@ impl AccountList for Balances {
         page.next
     }
 
-    fn message(&self, Part { header, rows, last }: Part<pb::AccountRow>) -> pb::ListAccountsResponse {
+    fn message(
+        &self,
+        ListChunk { header, rows, last }: ListChunk<pb::AccountRow>,
+    ) -> pb::ListAccountsResponse {
         let totals = last.then(|| wire::account_sums_to_proto(&self.sums));
         pb::ListAccountsResponse { header, rows, totals, last }
     }
 }
 
 /// The accounts as a province's book should have them.
-struct Book {
+struct BookAccountList {
     province: Province,
     outside: bool,
 }
 
-impl AccountList for Book {
+impl AccountList for BookAccountList {
     type Row = pb::BookAccount;
     type Message = pb::ListBookAccountsResponse;
 
@@ -150,7 +157,10 @@ impl AccountList for Book {
         page.next
     }
 
-    fn message(&self, Part { header, rows, last }: Part<pb::BookAccount>) -> pb::ListBookAccountsResponse {
+    fn message(
+        &self,
+        ListChunk { header, rows, last }: ListChunk<pb::BookAccount>,
+    ) -> pb::ListBookAccountsResponse {
         pb::ListBookAccountsResponse { header, rows, outside: self.outside, last }
     }
 }

@@ -33,7 +33,7 @@ impl QueryCall<'_> {
             side => side == Side::Donor,
         };
         let (state, header) = self.read_state(request.consistency).await?;
-        if self.viewer.is_new_user(&state, person) {
+        if self.viewer.is_unenrolled_app_user(&state, person) {
             return Ok(Checked::unrestricted(pb::ListBillsResponse { header, ..Default::default() }));
         }
         let checked = self.find_visible_person(&state, person)?;
@@ -50,12 +50,12 @@ impl QueryCall<'_> {
             };
             // The filter sees only what the viewer does, so that nobody finds a hidden amount by trying.
             let bill = is_last.then(|| self.bill_row(&state, payment, bills::last_payment(&state, payment)));
-            bill.filter(|bill| amount.as_ref().is_none_or(|amount| has_amount(bill, amount)))
+            bill.filter(|bill| amount.as_ref().is_none_or(|amount| mentions_amount(bill, amount)))
         };
         let key = |payment: &PaymentNo| state.payments.key(*payment);
         let (bills, next_page_token) =
             scan_page(&filter, after, page_rows(request.page_size), payments, key, select);
-        Ok(checked.covers(pb::ListBillsResponse { header, bills, next_page_token }))
+        Ok(checked.with_covered_answer(pb::ListBillsResponse { header, bills, next_page_token }))
     }
 
     pub async fn list_lowered_bills(
@@ -65,7 +65,7 @@ impl QueryCall<'_> {
         let filter = format!("the lowered bills of {}", request.month);
         let after = read_token::<Option<_>>(&filter, &request.page_token)?.flatten();
         let (state, header) = self.read_state(request.consistency).await?;
-        let (checked, selection, positions) = self.supervised(&state, &request.month)?;
+        let (checked, selection, positions) = self.supervised_scope(&state, &request.month)?;
         self.note_access(&filter);
 
         let refunds = |after: Option<Position>, count| {
@@ -83,14 +83,14 @@ impl QueryCall<'_> {
         let key = |refund: &RefundNo| state.refunds.key(*refund).0;
         let (lowered, next_page_token) =
             scan_page(&filter, after, page_rows(request.page_size), refunds, key, select);
-        Ok(checked.covers(pb::ListLoweredBillsResponse { header, lowered, next_page_token }))
+        Ok(checked.with_covered_answer(pb::ListLoweredBillsResponse { header, lowered, next_page_token }))
     }
 
     fn lowered_bill(&self, state: &State, recovery: RefundNo, last: PaymentNo) -> pb::LoweredBill {
         let later = bills::later(state, state.refunds[recovery].payment).into_iter();
         let later = later.filter(|payment| self.viewer.may_see(state, *payment));
         let bill = self.bill_row(state, last, last);
-        self.note_access_to_persons(
+        self.buffer_access_to_persons(
             AccessKind::Payment,
             once(bill.beneficiary.clone()),
             &format!("payment {}", bill.payment),
@@ -115,6 +115,6 @@ impl QueryCall<'_> {
     }
 }
 
-fn has_amount(bill: &pb::BillRow, amount: &str) -> bool {
+fn mentions_amount(bill: &pb::BillRow, amount: &str) -> bool {
     bill.amount == amount || bill.aid == amount || bill.payers.iter().any(|payer| payer.amount == amount)
 }

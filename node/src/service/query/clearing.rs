@@ -73,7 +73,7 @@ impl QueryCall<'_> {
             |row| (row.payer, row.payee, row.usage),
             |row| parties.matches(row.payer, row.payee).then(|| wire::obligation_to_proto(month, row)),
         );
-        Ok(checked.covers(pb::ListObligationsResponse { header, obligations, next_page_token }))
+        Ok(checked.with_covered_answer(pb::ListObligationsResponse { header, obligations, next_page_token }))
     }
 
     pub async fn list_clearing(
@@ -110,7 +110,7 @@ impl QueryCall<'_> {
             |row| (row.payer, row.payee),
             |row| parties.matches(row.payer, row.payee).then(|| wire::line_to_proto(month, row)),
         );
-        Ok(checked.covers(pb::ListClearingResponse { header, lines, next_page_token }))
+        Ok(checked.with_covered_answer(pb::ListClearingResponse { header, lines, next_page_token }))
     }
 
     pub async fn list_province_clearing(
@@ -121,7 +121,7 @@ impl QueryCall<'_> {
         let checked = self.viewer.authorize_area_sums()?;
         let (reader, header) = self.read_state(request.consistency).await?;
         let lines = clearing::province_lines(&reader, month);
-        Ok(checked.covers(pb::ListProvinceClearingResponse {
+        Ok(checked.with_covered_answer(pb::ListProvinceClearingResponse {
             header,
             lines: lines.into_iter().map(wire::province_line_to_proto).collect(),
         }))
@@ -137,7 +137,7 @@ impl QueryCall<'_> {
         Ok(Checked::unrestricted(pb::ListPositionsResponse {
             header,
             closed_at: found.closed.map(wire::stamp_to_proto),
-            positions: found.provinces.iter().map(wire::position_to_proto).collect(),
+            positions: found.provinces.iter().map(wire::province_position_to_proto).collect(),
         }))
     }
 
@@ -154,7 +154,7 @@ impl QueryCall<'_> {
         let usage = clearing::fund_usage(&reader, month, province);
         let recommended = clearing::recommended_fund(&reader, province);
         let fund = wire::fund_to_proto(province, month, &usage, &recommended);
-        Ok(checked.covers(pb::GetFundResponse { header, fund: Some(fund) }))
+        Ok(checked.with_covered_answer(pb::GetFundResponse { header, fund: Some(fund) }))
     }
 
     pub async fn get_statistics(

@@ -5,7 +5,7 @@
 
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field, not_found};
-use crate::service::authorization::{Checked, Viewer, Visible};
+use crate::service::authorization::{AccessControlled, Checked, Viewer};
 use crate::service::feed::{Decision, map_decisions};
 use crate::service::{fault_status, task_status};
 use ::ledger::state::SubmissionNo;
@@ -21,27 +21,27 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of submissions that one call scans. The state is locked meanwhile.
 const MAX_SCANNED_SUBMISSIONS: usize = 1_000;
-const NOT_SHOWN: &str = "no sender of this decision is recorded, or you may not see it";
+const NOT_SHOWN_MESSAGE: &str = "no sender of this decision is recorded, or you may not see it";
 
 /// The next position in each of two merged lists. None if that list has ended.
 type Cursors = [Option<Position>; 2];
 
 /// A decision whose sender is recorded in the state.
-struct Found {
+struct FoundDecision {
     record: pb::DecisionRecord,
     /// True if the viewer is the agency of the sender or of a party, or reads everything.
     is_visible: bool,
 }
 
-impl Found {
-    fn new(state: &State, submission: SubmissionNo, position: Position, is_visible: bool) -> Found {
+impl FoundDecision {
+    fn new(state: &State, submission: SubmissionNo, position: Position, is_visible: bool) -> FoundDecision {
         let record = pb::DecisionRecord {
             decision: position.to_string(),
             at: Some(wire::stamp_to_proto(state.submissions[submission].at)),
             sender: Some(wire::sender_to_proto(&state.sender(submission))),
             ..Default::default()
         };
-        Found { record, is_visible }
+        FoundDecision { record, is_visible }
     }
 
     /// Adds the journal's details. Only the sender and those who may watch the caller get the whole
@@ -75,14 +75,14 @@ impl QueryCall<'_> {
         let checked = self.authorize_senders("")?;
         let (found, header) = {
             let (state, header) = self.read_state(request.consistency).await?;
-            let submission = state.find_submission(position).ok_or_else(|| not_found(NOT_SHOWN))?;
+            let submission = state.find_submission(position).ok_or_else(|| not_found(NOT_SHOWN_MESSAGE))?;
             let is_visible = self.may_see_sender(&state, submission) || self.sees_record_at(&state, position);
-            (Found::new(&state, submission, position, is_visible), header)
+            (FoundDecision::new(&state, submission, position, is_visible), header)
         };
         let decision = self.complete(BTreeMap::from([(position, found)])).await?.pop();
-        let decision = decision.ok_or_else(|| not_found(NOT_SHOWN))?;
+        let decision = decision.ok_or_else(|| not_found(NOT_SHOWN_MESSAGE))?;
         self.note_access(&format!("the sender of {position}"));
-        Ok(checked.covers(pb::GetDecisionResponse { header, decision: Some(decision) }))
+        Ok(checked.with_covered_answer(pb::GetDecisionResponse { header, decision: Some(decision) }))
     }
 
     pub async fn list_decisions(
@@ -116,7 +116,7 @@ impl QueryCall<'_> {
                 matches!(decision.outcome(), pb::Outcome::Refused | pb::Outcome::Unspecified)
             });
         }
-        Ok(checked.covers(pb::ListDecisionsResponse { header, decisions, next_page_token }))
+        Ok(checked.with_covered_answer(pb::ListDecisionsResponse { header, decisions, next_page_token }))
     }
 
     fn authorize_senders(&self, of_name: &str) -> Answered<Checked> {
@@ -136,7 +136,7 @@ impl QueryCall<'_> {
         keys: [SenderKey; 2],
         from: Option<Cursors>,
         limit: usize,
-    ) -> Answered<(BTreeMap<Position, Found>, Cursors)> {
+    ) -> Answered<(BTreeMap<Position, FoundDecision>, Cursors)> {
         let scan = |list: usize| match from.map(|from| from[list]) {
             Some(None) => Ok(Default::default()),
             from => self.scan_decisions(state, keys[list], from.flatten(), limit),
@@ -154,7 +154,8 @@ impl QueryCall<'_> {
             later.into_keys().next_back().or(next)
         });
         // Another office may have the same login.
-        let office_of = |found: &Found| found.record.sender.as_ref()?.name.parse::<Name>().ok()?.office();
+        let office_of =
+            |found: &FoundDecision| found.record.sender.as_ref()?.name.parse::<Name>().ok()?.office();
         page.retain(|_, found| office_of(found).is_some_and(|sender| office.contains(sender)));
         Ok((page, next))
     }
@@ -166,11 +167,11 @@ impl QueryCall<'_> {
         key: SenderKey,
         from: Option<Position>,
         limit: usize,
-    ) -> Answered<(BTreeMap<Position, Found>, Option<Position>)> {
+    ) -> Answered<(BTreeMap<Position, FoundDecision>, Option<Position>)> {
         let invalid_token = || status::status(Reason::PageTokenInvalid, "");
         let first = from.map(|from| state.find_submission(from).ok_or_else(invalid_token)).transpose()?;
         let mut found = BTreeMap::new();
-        for (scanned, submission) in state.submissions_with(key, first).enumerate() {
+        for (scanned, submission) in state.submissions_with_key(key, first).enumerate() {
             let Position { index, offset: first } = state.submissions.key(submission);
             let last = Position { index, offset: state.submissions[submission].last };
             let last = from.map_or(last, |from| from.min(last));
@@ -184,7 +185,7 @@ impl QueryCall<'_> {
                 if found.len() == limit {
                     return Ok((found, Some(position)));
                 }
-                found.insert(position, Found::new(state, submission, position, true));
+                found.insert(position, FoundDecision::new(state, submission, position, true));
             }
         }
         Ok((found, None))
@@ -195,26 +196,29 @@ impl QueryCall<'_> {
         let name = state.sender(submission).name;
         self.viewer.identity().may_read_all()
             || self.viewer.identity().is_gateway_named(name.as_str())
-            || employer(name).is_some_and(|owner| self.viewer.reads_for(state, &owner))
+            || certificate_owner(name).is_some_and(|owner| self.viewer.reads_for(state, &owner))
     }
 
     /// True if a decision has created a record that the viewer may see. This needs no journal.
     fn sees_record_at(&self, state: &State, position: Position) -> bool {
-        self.sees(state, state.payments.find(PaymentId(position)))
-            || self.sees(state, state.refunds.find(RefundId(position)))
-            || self.sees(state, state.holds.find(HoldId(position)))
-            || self.sees(state, state.relations.find(RelationId(position)))
-            || self.sees(state, state.offers.find(OfferId(position)))
-            || self.sees(state, state.applications.find(ApplicationId(position)))
-            || self.sees(state, state.cases.find(CaseId(position)))
+        self.may_see_record(state, state.payments.find(PaymentId(position)))
+            || self.may_see_record(state, state.refunds.find(RefundId(position)))
+            || self.may_see_record(state, state.holds.find(HoldId(position)))
+            || self.may_see_record(state, state.relations.find(RelationId(position)))
+            || self.may_see_record(state, state.offers.find(OfferId(position)))
+            || self.may_see_record(state, state.applications.find(ApplicationId(position)))
+            || self.may_see_record(state, state.cases.find(CaseId(position)))
     }
 
-    fn sees(&self, state: &State, record: Option<impl Visible>) -> bool {
+    fn may_see_record(&self, state: &State, record: Option<impl AccessControlled>) -> bool {
         record.is_some_and(|record| self.viewer.may_see(state, record))
     }
 
     /// Adds what the journal has about some decisions. Returns the visible ones, the newest first.
-    async fn complete(&self, mut found: BTreeMap<Position, Found>) -> Answered<Vec<pb::DecisionRecord>> {
+    async fn complete(
+        &self,
+        mut found: BTreeMap<Position, FoundDecision>,
+    ) -> Answered<Vec<pb::DecisionRecord>> {
         let mut indexes: Vec<u64> = found.keys().map(|position| position.index).collect();
         indexes.dedup();
         for index in indexes {
@@ -254,7 +258,7 @@ fn sender_key(request: &pb::ListDecisionsRequest) -> Answered<SenderKey> {
 
 /// The province, area or institution to which a certificate's name belongs. The code is the name's second
 /// part: `gateway/41`.
-fn employer(name: Reference) -> Option<Caller> {
+fn certificate_owner(name: Reference) -> Option<Caller> {
     let code = name.as_str().split('/').nth(1)?;
     let province = wire::province_from_proto("name", code).map(Caller::Province);
     let area = || wire::area_from_proto("name", code).map(Caller::Agency);

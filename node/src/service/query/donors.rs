@@ -17,7 +17,7 @@ impl QueryCall<'_> {
         let (state, header) = self.read_state(Some(self.shared.caught_up())).await?;
         let mut response = pb::CheckDonorsResponse { header, has_no_donors: true, ..Default::default() };
         if let Some(person) = state.find_person(id) {
-            self.note_access_to_persons(
+            self.buffer_access_to_persons(
                 AccessKind::Forecast,
                 [wire::format_person(state.current_id(person))].into_iter(),
                 "a check for donors",

@@ -6,7 +6,7 @@
 use super::{Answered, QueryCall};
 use crate::health::audit_log::AccessKind;
 use crate::propose::screening::WOULD_PANIC_MESSAGE;
-use crate::service::authorization::{Checked, Visible, authorize_transaction};
+use crate::service::authorization::{AccessControlled, Checked, authorize_transaction};
 use crate::service::{fault_status, parse_client_transaction};
 use ::ledger::state::PersonNo;
 use ::ledger::{Answer, Caller, Event, Institution, Outcome, Position, Refusal, State};
@@ -47,25 +47,25 @@ impl QueryCall<'_> {
             _ => "a forecast".to_owned(),
         };
         let ids = persons.into_iter().map(|person| wire::format_person(reader.current_id(person)));
-        self.note_access_to_persons(AccessKind::Forecast, ids, &occasion);
+        self.buffer_access_to_persons(AccessKind::Forecast, ids, &occasion);
 
         if let (Outcome::Refused(Refusal::InstitutionUnknown, _), Caller::Institution(code)) =
             (&outcome, transaction.caller)
         {
-            self.count_unknown(code);
+            self.count_unknown_institution(code);
         }
 
         // A dry run has no position in the log.
         let answer = Answer::new(Position { index: 0, offset: 0 }, outcome);
         let result = wire::answer_to_proto(transaction.request, &answer);
-        Ok(checked.covers(pb::ForecastResponse {
+        Ok(checked.with_covered_answer(pb::ForecastResponse {
             header: Some(self.shared.reply_header(&reader)),
             result: Some(result),
         }))
     }
 
     /// Counts an unregistered institution, whose patients pay cash without a trace in the journal.
-    fn count_unknown(&self, institution: Institution) {
+    fn count_unknown_institution(&self, institution: Institution) {
         let Some(province) = institution.province() else { return };
         *self.shared.counters.unknown_institutions.lock().entry(province.code()).or_default() += 1;
         let institution = institution.as_str();
@@ -118,7 +118,7 @@ fn payers(state: &State, event: &Event) -> Vec<PersonNo> {
     }
 }
 
-fn persons_of(state: &State, record: Option<impl Visible>) -> Vec<PersonNo> {
+fn persons_of(state: &State, record: Option<impl AccessControlled>) -> Vec<PersonNo> {
     let parties = record.and_then(|record| record.parties(state));
     parties.iter().flat_map(|parties| parties.persons()).collect()
 }

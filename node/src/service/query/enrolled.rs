@@ -3,7 +3,7 @@
 use super::{Answered, QueryCall, invalid_field};
 use crate::service::authorization::Checked;
 use ::ledger::State;
-use ::ledger::rules::insurer::{Present, Standing, gap_end};
+use ::ledger::rules::insurer::{CurrentInsurance, Standing, gap_end};
 use proto::status;
 use proto::v1 as pb;
 use state::miss::overlap;
@@ -24,7 +24,7 @@ impl QueryCall<'_> {
         let header = self.read_state(request.consistency).await?.1;
         let mut enrolled = Vec::new();
         for ids in request.persons.chunks(PERSONS_PER_STEP) {
-            for found in self.shared.read(|state| overlap(ids, |id| self.enrolled(state, id))).await? {
+            for found in self.shared.read(|state| overlap(ids, |id| self.enrollment_of(state, id))).await? {
                 enrolled.extend(found?);
             }
             tokio::task::yield_now().await;
@@ -33,12 +33,12 @@ impl QueryCall<'_> {
         Ok(Checked::unrestricted(pb::FindEnrolledResponse { header, enrolled }))
     }
 
-    fn enrolled(&self, state: &State, id: &str) -> Answered<Option<pb::Enrolled>> {
+    fn enrollment_of(&self, state: &State, id: &str) -> Answered<Option<pb::Enrolled>> {
         let person = wire::person_from_proto("persons", id).map_err(invalid_field)?;
         let Some(person) = state.find_person(person) else { return Ok(None) };
         let in_force =
             matches!(Standing::of(&state.persons[person]), Standing::Provisional | Standing::InForce);
-        let present = Present::of(state, person);
+        let present = CurrentInsurance::of(state, person);
         let (insurance, status) = wire::insurance_to_proto(present.insurance, present.status);
         let may_know = present.is_between_jobs() || self.viewer.may_see(state, person);
         let is_donor = present.is_donor && may_know;

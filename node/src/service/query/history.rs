@@ -23,7 +23,7 @@ impl QueryCall<'_> {
             return Err(status::bad_field("side", "must be SIDE_DONOR or SIDE_BENEFICIARY"));
         }
         let (state, header) = self.read_state(request.consistency).await?;
-        if self.viewer.is_new_user(&state, person) {
+        if self.viewer.is_unenrolled_app_user(&state, person) {
             return Ok(Checked::unrestricted(pb::ListPaymentsResponse { header, ..Default::default() }));
         }
         let person = match self.find_visible_person(&state, person) {
@@ -44,7 +44,7 @@ impl QueryCall<'_> {
             }
         };
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| state.payments.key(last));
-        Ok(person.covers(pb::ListPaymentsResponse {
+        Ok(person.with_covered_answer(pb::ListPaymentsResponse {
             header,
             payments: overlap(found, |payment| self.payment_details(&state, payment)),
             next_page_token,
@@ -60,13 +60,13 @@ impl QueryCall<'_> {
         let after: Option<Position> = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
         let (state, header) = self.read_state(request.consistency).await?;
-        if self.viewer.is_new_user(&state, person) {
+        if self.viewer.is_unenrolled_app_user(&state, person) {
             return Ok(Checked::unrestricted(pb::ListGrantsResponse { header, ..Default::default() }));
         }
         let person = self.find_visible_person(&state, person)?;
         let found: Vec<GrantNo> = grants(&state, *person, after).take(limit + 1).collect();
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| state.grants.key(last));
-        Ok(person.covers(pb::ListGrantsResponse {
+        Ok(person.with_covered_answer(pb::ListGrantsResponse {
             header,
             grants: overlap(found, |grant| wire::grant_to_proto(&state, grant)),
             next_page_token,
@@ -82,7 +82,7 @@ impl QueryCall<'_> {
         let after = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
         let (state, header) = self.read_state(request.consistency).await?;
-        if self.viewer.is_new_user(&state, person) {
+        if self.viewer.is_unenrolled_app_user(&state, person) {
             return Ok(Checked::unrestricted(pb::ListBookingsResponse { header, ..Default::default() }));
         }
         let person = self.find_visible_person(&state, person)?;
@@ -96,7 +96,7 @@ impl QueryCall<'_> {
             };
             wire::booking_to_proto(&state, area, reference, &state.bookings[booking])
         };
-        Ok(person.covers(pb::ListBookingsResponse {
+        Ok(person.with_covered_answer(pb::ListBookingsResponse {
             header,
             bookings: found.into_iter().map(to_proto).collect(),
             next_page_token,
@@ -112,13 +112,13 @@ impl QueryCall<'_> {
         let after = read_token(&filter, &request.page_token)?;
         let limit = page_rows(request.page_size);
         let (state, header) = self.read_state(request.consistency).await?;
-        if self.viewer.is_new_user(&state, person) {
+        if self.viewer.is_unenrolled_app_user(&state, person) {
             return Ok(Checked::unrestricted(pb::ListApplicationsResponse { header, ..Default::default() }));
         }
         let person = self.find_visible_person(&state, person)?;
         let found = applications(&state, *person, after, limit + 1);
         let (found, next_page_token) = truncate_page(found, limit, &filter, |last| last);
         let applications = overlap(found, |application| wire::application_to_proto(&state, application));
-        Ok(person.covers(pb::ListApplicationsResponse { header, applications, next_page_token }))
+        Ok(person.with_covered_answer(pb::ListApplicationsResponse { header, applications, next_page_token }))
     }
 }

@@ -64,7 +64,7 @@ impl QueryCall<'_> {
         found.rows.retain(|row| !request.recoveries || row.file.is_some());
         let next = found.next.filter(|next| next.index <= header.index);
         let next_page_token = next.map(|next| make_token(&filter, &next));
-        Ok(checked.covers(pb::ListMovementsResponse {
+        Ok(checked.with_covered_answer(pb::ListMovementsResponse {
             header: Some(header),
             with_local: request.with_local,
             movements: found.rows.iter().map(wire::movement_to_proto).collect(),

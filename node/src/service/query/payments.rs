@@ -28,7 +28,7 @@ impl QueryCall<'_> {
             .ok_or_else(|| not_found("there is no such settlement, or this certificate may not see it"))?;
         let payment = self.payment_details(&state, *checked);
         self.note_payment(&payment);
-        Ok(checked.covers(pb::GetPaymentResponse { header, payment: Some(payment) }))
+        Ok(checked.with_covered_answer(pb::GetPaymentResponse { header, payment: Some(payment) }))
     }
 
     pub async fn get_hold(&self, request: pb::GetHoldRequest) -> Answered<Checked<pb::GetHoldResponse>> {
@@ -43,8 +43,8 @@ impl QueryCall<'_> {
             Disclosure::Parts(parts) => parts.hold(&state, hold),
         };
         let persons = once(&hold.beneficiary).chain(hold.legs.iter().map(|leg| &leg.donor));
-        self.note_access_to_persons(AccessKind::Payment, persons.cloned(), &format!("hold {}", hold.hold));
-        Ok(checked.covers(pb::GetHoldResponse { header, hold: Some(hold) }))
+        self.buffer_access_to_persons(AccessKind::Payment, persons.cloned(), &format!("hold {}", hold.hold));
+        Ok(checked.with_covered_answer(pb::GetHoldResponse { header, hold: Some(hold) }))
     }
 
     pub async fn get_refund(
@@ -67,13 +67,13 @@ impl QueryCall<'_> {
             }
         };
         self.note_payment(&payment);
-        Ok(checked.covers(pb::GetRefundResponse { header, refund: Some(refund) }))
+        Ok(checked.with_covered_answer(pb::GetRefundResponse { header, refund: Some(refund) }))
     }
 
     /// Buffers an audit log entry for the persons that a payment shows.
     pub fn note_payment(&self, payment: &pb::Payment) {
         let persons = once(&payment.beneficiary).chain(payment.legs.iter().map(|leg| &leg.donor));
-        self.note_access_to_persons(
+        self.buffer_access_to_persons(
             AccessKind::Payment,
             persons.cloned(),
             &format!("payment {}", payment.payment),
@@ -94,8 +94,9 @@ impl QueryCall<'_> {
         let record = state.institutions.get(institution);
         let record = record.ok_or_else(|| not_found("the institution is not registered"))?;
         let codes = once(institution).chain(record.predecessors().iter().copied());
-        let payments = codes.flat_map(|code| indexed_payments(&state, code, reference).into_iter().rev());
-        let visible = payments.filter_map(|payment| self.check_invoice(&state, payment));
+        let payments =
+            codes.flat_map(|code| payments_by_reference(&state, code, reference).into_iter().rev());
+        let visible = payments.filter_map(|payment| self.authorize_bill_number(&state, payment));
         let payments: Checked<Vec<_>> =
             visible.map(|payment| payment.map(|payment| self.payment_details(&state, payment))).collect();
         payments.iter().for_each(|payment| self.note_payment(payment));
@@ -131,7 +132,7 @@ impl QueryCall<'_> {
         let check_patient = || {
             let payments: Checked<Vec<_>> =
                 found.as_ref()?.payments.iter().map(check_whole).collect::<Option<_>>()?;
-            (!payments.is_empty()).then(|| payments.covers(()))
+            (!payments.is_empty()).then(|| payments.with_covered_answer(()))
         };
         let Some(checked) = self.viewer.check_issuer(&state, issuer).or_else(check_patient) else {
             return Err(status::status(
@@ -160,16 +161,16 @@ impl QueryCall<'_> {
             ),
             changes: bill::changes(&state, &found.payments).into_iter().map(change_to_proto).collect(),
         };
-        Ok(checked.covers(pb::GetBillResponse { header, bill: Some(bill) }))
+        Ok(checked.with_covered_answer(pb::GetBillResponse { header, bill: Some(bill) }))
     }
 
     /// Returns a payment if the viewer may know its reference and the number of its bill. Others must not
     /// find them by trying.
-    fn check_invoice(&self, state: &State, payment: PaymentNo) -> Option<Checked<PaymentNo>> {
+    fn authorize_bill_number(&self, state: &State, payment: PaymentNo) -> Option<Checked<PaymentNo>> {
         self.viewer.check(state, payment).filter(|_| {
             match BillParties::of_payment(state, payment).disclosure(state, self.viewer) {
                 Disclosure::Whole => true,
-                Disclosure::Parts(parts) => parts.has_invoice(),
+                Disclosure::Parts(parts) => parts.may_see_bill_number(),
             }
         })
     }
@@ -177,15 +178,24 @@ impl QueryCall<'_> {
     /// What the viewer sees of a payment, with the reasons why a part was paid in cash, its refunds, and its
     /// shares in the clearing.
     pub fn payment_details(&self, state: &State, payment: PaymentNo) -> pb::Payment {
-        self.details(state, payment, BillParties::of_payment(state, payment).disclosure(state, self.viewer))
+        self.details_with_disclosure(
+            state,
+            payment,
+            BillParties::of_payment(state, payment).disclosure(state, self.viewer),
+        )
     }
 
     /// A payment unredacted, for the bill's issuer, who has seen it in a result.
     fn payment_for_issuer(&self, state: &State, payment: PaymentNo) -> pb::Payment {
-        self.details(state, payment, Disclosure::Whole)
+        self.details_with_disclosure(state, payment, Disclosure::Whole)
     }
 
-    fn details(&self, state: &State, payment: PaymentNo, disclosure: Disclosure) -> pb::Payment {
+    fn details_with_disclosure(
+        &self,
+        state: &State,
+        payment: PaymentNo,
+        disclosure: Disclosure,
+    ) -> pb::Payment {
         let refunds: Vec<RefundNo> = history::refunds(state, payment).take(MAX_REFUNDS).collect();
         let sees_all_lines = self.viewer.authorize_area_sums().is_ok();
         let shares = movements::shares(state, payment, &refunds).into_iter().filter_map(|(key, fen)| {
@@ -194,7 +204,7 @@ impl QueryCall<'_> {
                 [payer, payee].into_iter().any(|area| self.viewer.is_party(state, &Parties::area(area)));
             // The share between other areas would reveal the money of other donors.
             let is_shown = is_own || matches!(disclosure, Disclosure::Whole);
-            is_shown.then(|| wire::share_to_proto(state, key, fen, sees_all_lines || is_own))
+            is_shown.then(|| wire::clearing_share_to_proto(state, key, fen, sees_all_lines || is_own))
         });
         let clearing = shares.collect();
         let refunds_missing = !refunds_are_complete(state, payment, &refunds);
@@ -251,7 +261,7 @@ fn change_to_proto(change: bill::Change) -> pb::BillChange {
 }
 
 /// The payments to an institution with this reference, plus the last payment of the bill with this number.
-fn indexed_payments(state: &State, code: Institution, reference: Reference) -> BTreeSet<PaymentNo> {
+fn payments_by_reference(state: &State, code: Institution, reference: Reference) -> BTreeSet<PaymentNo> {
     ::ledger::planted_panic::trigger(&reference);
     let found = state.invoices.get((code, reference));
     let referred = found.iter().flat_map(|record| record.payments.iter().map(|(payment, _)| *payment));

@@ -4,7 +4,7 @@ use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::listener::Origin;
 use crate::service::authorization::{Checked, Parties};
 use crate::service::long_answer::{self, Kind, ResponseSender};
-use crate::service::shared::Shared;
+use crate::service::shared::NodeContext;
 use crate::service::task_status;
 use ::ledger::query::reconcile::{DayPage, ReconcileRow, Reconciler, Totals, debts, page};
 use ::ledger::state::Issuer;
@@ -69,7 +69,7 @@ impl QueryCall<'_> {
             Kind::Reconciliation,
             async move |sender| send_rows(&shared, origin, query, &sender).await,
         )?;
-        Ok(checked.covers(rows))
+        Ok(checked.with_covered_answer(rows))
     }
 
     /// Refuses unknown codes and future dates, because an empty result would hide a typing error.
@@ -104,13 +104,13 @@ impl QueryCall<'_> {
 }
 
 /// True once nothing can be added to a day any more.
-fn is_over(shared: &Shared, now: Stamp, day: Day) -> bool {
+fn is_day_over(shared: &NodeContext, now: Stamp, day: Day) -> bool {
     let end = day.next().start();
     let end_with_skew = Stamp(end.0.saturating_add(MAX_CLOCK_SKEW_MS));
     now >= end || shared.clock.now() >= end_with_skew
 }
 
-struct Step {
+struct ScanStep {
     header: pb::ReplyHeader,
     day_over: bool,
     page: DayPage,
@@ -120,21 +120,21 @@ struct Step {
 
 /// Scans the payments and refunds after a position, outside of the runtime's threads. Clients take turns.
 async fn scan(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     origin: Origin,
     query: ReconcileQuery,
     after: Option<Position>,
-) -> Result<Step, Status> {
+) -> Result<ScanStep, Status> {
     let _turn = shared.limits.scans.turn(origin).await;
     let shared = shared.clone();
     let step = host::blocking(move || {
         retry_blocking(|attempt| {
             let reader = shared.reader(attempt)?;
-            let day_over = is_over(&shared, reader.time(), query.day);
+            let day_over = is_day_over(&shared, reader.time(), query.day);
             let page = page(&reader, query.who, query.day, after, ROWS_PER_STEP);
             let debts = if page.next.is_none() { debts(&reader, query.who, query.day) } else { Vec::new() };
             let debts = debts.iter().map(wire::movement_to_proto).collect();
-            Ok(Step { header: shared.reply_header(&reader), day_over, page, debts })
+            Ok(ScanStep { header: shared.reply_header(&reader), day_over, page, debts })
         })
     });
     step.await.map_err(task_status)?
@@ -142,7 +142,7 @@ async fn scan(
 
 /// Sends the rows of the day step by step, and then the totals.
 async fn send_rows(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     origin: Origin,
     query: ReconcileQuery,
     sender: &ResponseSender<pb::ReconcileResponse>,
@@ -155,7 +155,7 @@ async fn send_rows(
         }
         sender.check_open()?;
         // Entries can be applied between two steps.
-        let Step { header, day_over, page: DayPage { rows, next }, debts } =
+        let ScanStep { header, day_over, page: DayPage { rows, next }, debts } =
             scan(shared, origin, query, after).await?;
         for row in &rows {
             totals.entry(row.group).or_default().add(row);
@@ -174,7 +174,8 @@ async fn send_rows(
             sender.send(response(chunk)).await?;
         }
         if next.is_none() {
-            let totals = totals.iter().map(|(group, total)| wire::total_to_proto(group, total)).collect();
+            let totals =
+                totals.iter().map(|(group, total)| wire::reconcile_total_to_proto(group, total)).collect();
             let last = pb::ReconcileResponse {
                 totals,
                 debts,

@@ -87,7 +87,7 @@ impl QueryCall<'_> {
         own_provinces.extend(province.map(|province| province.code()));
         let restore = self.shared.restore.get(&reader).map(|restore| {
             let losses = if own_institution.is_none() { restore.losses(&reader) } else { Vec::new() };
-            let awaited = own_institution.filter(|code| restore.awaits_sums(&reader, *code));
+            let awaited = own_institution.filter(|code| restore.awaits_reconciliation(&reader, *code));
             let mut provinces = restore.provinces_catching_up(&reader);
             let catching_up = provinces.iter().map(ToString::to_string).collect();
             // A gateway's claims must not be held up by another province's data loss in an earlier restore.

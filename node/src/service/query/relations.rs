@@ -1,7 +1,7 @@
 //! Queries for the relations and balances of a person.
 
 use super::pagination::{make_token, page_rows, read_token, truncate_page};
-use super::{Answered, NO_SUCH_PERSON, QueryCall, invalid_field, not_found};
+use super::{Answered, NO_SUCH_PERSON_MESSAGE, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Checked;
 use ::ledger::query::history::{ended_as_beneficiary, ended_as_donor};
 use ::ledger::query::relations::{given, money, proposed};
@@ -14,7 +14,7 @@ use state::miss::overlap;
 
 /// The cursor in a list whose order never changes: a donor's relations, or ended ones.
 #[derive(Clone, Copy, Serialize, Deserialize)]
-struct Cursor {
+struct FixedOrderCursor {
     /// Always false. It keeps tokens valid between nodes of two versions.
     is_pending: bool,
     relation: RelationId,
@@ -25,7 +25,7 @@ struct Cursor {
 /// Between two pages, relations may end or be reordered, and proposals may become active. No position in such
 /// a list is stable, so the cursor records what was already listed.
 #[derive(Default, Serialize, Deserialize)]
-struct Listed {
+struct BeneficiaryCursor {
     /// The listed relations that are still active. The limit on a beneficiary's donors bounds their number.
     active: Vec<RelationNo>,
     /// The last listed proposal. All older relations were listed, too.
@@ -67,7 +67,7 @@ impl QueryCall<'_> {
         let in_transit =
             case.filter(|case| case.state == CaseState::Sent).map_or(Fen::ZERO, |case| case.balance);
         let balances = wire::balances_to_proto(&state, person, given, received, in_transit);
-        Ok(checked.covers(pb::GetBalancesResponse { header, balances: Some(balances) }))
+        Ok(checked.with_covered_answer(pb::GetBalancesResponse { header, balances: Some(balances) }))
     }
 
     pub async fn list_relations(
@@ -89,7 +89,7 @@ impl QueryCall<'_> {
         let checked = match self.find_visible_person(&state, person) {
             Ok(person) => person,
             // An unknown person has no relations, so the list is empty. A hidden person gets the same answer.
-            Err(_) if request.side() == Side::Donor || self.viewer.is_new_user(&state, person) => {
+            Err(_) if request.side() == Side::Donor || self.viewer.is_unenrolled_app_user(&state, person) => {
                 return Ok(Checked::unrestricted(pb::ListRelationsResponse { header, ..Default::default() }));
             }
             Err(status) => return Err(status),
@@ -97,8 +97,9 @@ impl QueryCall<'_> {
 
         let person = *checked;
         let token = &request.page_token;
-        let cursor_at = |relation| Cursor { is_pending: false, relation: state.relations.key(relation) };
-        let relation_at = |cursor: Cursor| state.relations.find(cursor.relation);
+        let cursor_at =
+            |relation| FixedOrderCursor { is_pending: false, relation: state.relations.key(relation) };
+        let relation_at = |cursor: FixedOrderCursor| state.relations.find(cursor.relation);
         let (found, next_page_token) = if request.ended {
             let ended = if request.side() == Side::Donor { ended_as_donor } else { ended_as_beneficiary };
             let after = read_token(&filter, token)?.and_then(relation_at);
@@ -116,13 +117,13 @@ impl QueryCall<'_> {
             (found, next.map_or_else(String::new, |next| make_token(&filter, &next)))
         };
         let relations = overlap(found, |relation| wire::relation_to_proto(&state, relation));
-        Ok(checked.covers(pb::ListRelationsResponse { header, relations, next_page_token }))
+        Ok(checked.with_covered_answer(pb::ListRelationsResponse { header, relations, next_page_token }))
     }
 
     /// Finds a person whom the viewer may see.
     pub fn find_visible_person(&self, state: &State, person: Person) -> Answered<Checked<PersonNo>> {
         let found = state.find_person(person).and_then(|person| self.authorize_read(state, person));
-        found.ok_or_else(|| not_found(NO_SUCH_PERSON))
+        found.ok_or_else(|| not_found(NO_SUCH_PERSON_MESSAGE))
     }
 }
 
@@ -130,9 +131,9 @@ impl QueryCall<'_> {
 fn page_of_beneficiary(
     state: &State,
     beneficiary: PersonNo,
-    mut listed: Listed,
+    mut listed: BeneficiaryCursor,
     limit: usize,
-) -> (Vec<RelationNo>, Option<Listed>) {
+) -> (Vec<RelationNo>, Option<BeneficiaryCursor>) {
     let donors = &state.persons[beneficiary].donors;
     listed.active = donors.iter().copied().filter(|relation| listed.active.contains(relation)).collect();
     let all = donors.iter().copied().chain(proposed(state, beneficiary, listed.last_proposal));

@@ -22,7 +22,7 @@ impl QueryCall<'_> {
         let next = read_token::<Position>(&filter, &request.page_token)?.unwrap_or_default();
         let ((checked, selection, positions), header) = {
             let (state, header) = self.read_state(request.consistency).await?;
-            (self.supervised(&state, &request.month)?, header)
+            (self.supervised_scope(&state, &request.month)?, header)
         };
         let applied = Position::first_of(header.map_or(0, |header| header.index) + 1);
         let mut left = positions.start.max(next)..positions.end.min(applied);
@@ -30,11 +30,15 @@ impl QueryCall<'_> {
 
         let parts = self.scan_aid(&selection, &mut left, page_rows(request.page_size)).await?;
         let next_page_token = if left.is_empty() { String::new() } else { make_token(&filter, &left.start) };
-        Ok(checked.covers(pb::ListAidResponse { header, parts, next_page_token }))
+        Ok(checked.with_covered_answer(pb::ListAidResponse { header, parts, next_page_token }))
     }
 
     /// Selects the areas that the viewer supervises, and the range of positions in `month`.
-    pub fn supervised(&self, state: &State, month: &str) -> Answered<(Checked, Selection, Range<Position>)> {
+    pub fn supervised_scope(
+        &self,
+        state: &State,
+        month: &str,
+    ) -> Answered<(Checked, Selection, Range<Position>)> {
         let month = wire::month_from_proto("month", month).map_err(invalid_field)?;
         let Some(checked) = self.viewer.check_supervisor("") else {
             return Err(status::status(Reason::CallerNotYours, "risks are shown to agencies and auditors"));

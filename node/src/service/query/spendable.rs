@@ -1,6 +1,6 @@
 //! The query for the money that would pay a person's bill.
 
-use super::{Answered, NO_SUCH_PERSON, QueryCall, invalid_field, not_found};
+use super::{Answered, NO_SUCH_PERSON_MESSAGE, QueryCall, invalid_field, not_found};
 use crate::service::authorization::Checked;
 use crate::service::fault_status;
 use ::ledger::State;
@@ -37,9 +37,9 @@ impl QueryCall<'_> {
             .map_err(fault_status)?;
         let found =
             found.ok_or_else(|| tonic::Status::internal("the query has met a bug in this version"))?;
-        let spendable = Some(found.ok_or_else(|| not_found(NO_SUCH_PERSON))?);
+        let spendable = Some(found.ok_or_else(|| not_found(NO_SUCH_PERSON_MESSAGE))?);
         let header = pb::ReplyHeader { index, ..self.shared.reply_header(&self.reader()?) };
-        Ok(checked.covers(pb::GetSpendableResponse { header: Some(header), spendable }))
+        Ok(checked.with_covered_answer(pb::GetSpendableResponse { header: Some(header), spendable }))
     }
 }
 

@@ -39,31 +39,31 @@ fn is_pending(result: &Map<String, Value>) -> bool {
 
 /// The explanation and the advice for a donor.
 fn decline_texts(reason: DeclineReason) -> Option<Value> {
-    const LESS_ZH: &str = "请减少金额后重新申请";
-    const LESS_EN: &str = "Apply again for a smaller amount";
-    const ASK_ZH: &str = "请咨询参保地的医保经办机构";
-    const ASK_EN: &str = "Ask the agency that insures you";
+    const APPLY_FOR_LESS_HINT_ZH: &str = "请减少金额后重新申请";
+    const APPLY_FOR_LESS_HINT_EN: &str = "Apply again for a smaller amount";
+    const ASK_AGENCY_HINT_ZH: &str = "请咨询参保地的医保经办机构";
+    const ASK_AGENCY_HINT_EN: &str = "Ask the agency that insures you";
     Some(match reason {
         DeclineReason::Unspecified => return None,
         DeclineReason::BalanceExceeded => json!({
             "zh": "个人账户可用余额不足", "en": "The personal account does not have so much money",
-            "hint_zh": LESS_ZH, "hint_en": LESS_EN,
+            "hint_zh": APPLY_FOR_LESS_HINT_ZH, "hint_en": APPLY_FOR_LESS_HINT_EN,
         }),
         DeclineReason::BelowFloor => json!({
             "zh": "个人账户余额将低于安全保障基线", "en": "The personal account would keep less than its area requires",
-            "hint_zh": LESS_ZH, "hint_en": LESS_EN,
+            "hint_zh": APPLY_FOR_LESS_HINT_ZH, "hint_en": APPLY_FOR_LESS_HINT_EN,
         }),
         DeclineReason::AccountUnknown => json!({
             "zh": "参保地未查到该个人账户", "en": "The province has no personal account of this person",
-            "hint_zh": ASK_ZH, "hint_en": ASK_EN,
+            "hint_zh": ASK_AGENCY_HINT_ZH, "hint_en": ASK_AGENCY_HINT_EN,
         }),
         DeclineReason::AccountBlocked => json!({
             "zh": "个人账户已止付", "en": "The personal account is blocked",
-            "hint_zh": ASK_ZH, "hint_en": ASK_EN,
+            "hint_zh": ASK_AGENCY_HINT_ZH, "hint_en": ASK_AGENCY_HINT_EN,
         }),
         DeclineReason::Other => json!({
             "zh": "参保地已驳回该共济申请", "en": "The province has declined the application",
-            "hint_zh": ASK_ZH, "hint_en": ASK_EN,
+            "hint_zh": ASK_AGENCY_HINT_ZH, "hint_en": ASK_AGENCY_HINT_EN,
         }),
     })
 }

@@ -18,7 +18,7 @@ const FRAME_HEADER_BYTES: usize = 5;
 const MAX_INLINE_BYTES: usize = 4 << 10;
 
 /// The headers that become metadata of the call.
-pub(super) const METADATA: [&str; 6] = [
+pub(super) const METADATA_HEADERS: [&str; 6] = [
     proto::PERSON,
     proto::KEY_FINGERPRINT,
     proto::FILTER,
@@ -59,7 +59,7 @@ pub(super) async fn call(
     if !method.is_server_streaming() {
         headers.insert("grpc-timeout", http::HeaderValue::from_static(GRPC_TIMEOUT));
     }
-    for name in METADATA {
+    for name in METADATA_HEADERS {
         if let Some(value) = http_request.headers.get(name) {
             headers.insert(name, value.clone());
         }
@@ -122,7 +122,7 @@ impl ResponseMessages {
     }
 
     /// Converts the only message.
-    pub(super) async fn single<T: Send + 'static>(
+    pub(super) async fn convert_only_message<T: Send + 'static>(
         mut self,
         convert: impl FnOnce(DynamicMessage) -> T + Send + 'static,
     ) -> Result<T, Status> {

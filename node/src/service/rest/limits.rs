@@ -11,27 +11,28 @@ use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::json::{JsonCodec, POOL};
 
-const UUID: &str = "[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}";
-const UUID_V7: &str = "[0-9A-Fa-f]{8}-[0-9A-Fa-f]{4}-7[0-9A-Fa-f]{3}-[89ABab][0-9A-Fa-f]{3}-[0-9A-Fa-f]{12}";
+const UUID_PATTERN: &str = "[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}";
+const UUID_V7_PATTERN: &str =
+    "[0-9A-Fa-f]{8}-[0-9A-Fa-f]{4}-7[0-9A-Fa-f]{3}-[89ABab][0-9A-Fa-f]{3}-[0-9A-Fa-f]{12}";
 
 /// A log index, and a position up to 65535.
-const POSITION: &str = "(0|[1-9][0-9]{0,18})-(0|[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
+const POSITION_PATTERN: &str = "(0|[1-9][0-9]{0,18})-(0|[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
 /// Stands for the codes of all provinces in a pattern.
 const PROVINCE: &str = "PROVINCE";
-const NIL: &str = "00000000-0000-0000-0000-000000000000";
-/// A UUID for fields that refuse [`NIL`].
-const PERSON: &str = "6f9619ff-8b86-d011-b42d-00c04fc964ff";
+const NIL_UUID: &str = "00000000-0000-0000-0000-000000000000";
+/// A UUID for fields that refuse [`NIL_UUID`].
+const PERSON_ID_PATTERN: &str = "6f9619ff-8b86-d011-b42d-00c04fc964ff";
 
 /// A sample of each string format, with the format's pattern. The first sample that a field accepts
 /// determines its format, so the more general formats come first.
-const SAMPLES: [(&str, &str); 17] = [
+const FORMAT_SAMPLES: [(&str, &str); 17] = [
     ("T7/2026:17_a", "[0-9A-Za-z._/:-]{1,64}"),
     ("SZ-2026-17a", "[0-9A-Za-z-]{1,24}"),
-    (NIL, UUID),
-    (PERSON, UUID),
-    ("01a29e01-ec02-722b-bd63-d78bb38cb814", UUID_V7),
+    (NIL_UUID, UUID_PATTERN),
+    (PERSON_ID_PATTERN, UUID_PATTERN),
+    ("01a29e01-ec02-722b-bd63-d78bb38cb814", UUID_V7_PATTERN),
     ("H41010000001", "[HP][0-9]{11}"),
-    ("1311-0", POSITION),
+    ("1311-0", POSITION_PATTERN),
     ("2026-10", "[0-9]{4}-(0[1-9]|1[0-2])"),
     ("2026-10-03", "[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])"),
     ("123456789012345678.00", "(0|[1-9][0-9]{0,35})[.][0-9]{2}"),
@@ -49,7 +50,7 @@ type FieldName = (String, String);
 
 /// The limits of everything that clients send.
 #[derive(Default)]
-pub(super) struct Limits {
+pub(super) struct FieldLimits {
     /// The schema of each field, without its description.
     fields: BTreeMap<FieldName, Map<String, Value>>,
     /// Fields without which a message is refused.
@@ -58,9 +59,9 @@ pub(super) struct Limits {
     enum_values: BTreeMap<String, BTreeSet<String>>,
 }
 
-impl Limits {
-    pub(super) fn of_requests() -> Limits {
-        let mut limits = Limits::default();
+impl FieldLimits {
+    pub(super) fn of_requests() -> FieldLimits {
+        let mut limits = FieldLimits::default();
         let transaction = transaction_message();
         let first = json!({"caller": {"national": {}}, "tick": {}});
         limits.visit(&transaction, "", &first);
@@ -124,8 +125,9 @@ impl Limits {
                 continue;
             }
             let field_path = join(path, field.name());
-            let accepts = |value: Value| complete(with_field(accepted, &field, path, value), &field_path);
-            let values = candidates(&field);
+            let accepts =
+                |value: Value| fill_missing_fields(with_field(accepted, &field, path, value), &field_path);
+            let values = candidate_values(&field);
             let found = values.iter().find_map(|value| Some((value, accepts(value.clone())?)));
             let (value, found) = found.unwrap_or_else(|| panic!("no value is accepted for {field_path}"));
             let limits = match field.kind() {
@@ -139,8 +141,8 @@ impl Limits {
                 Kind::String => {
                     let text = value.as_str().expect("a text");
                     let mut limits = json!({"pattern": pattern(text, accepts("".into()).is_some())});
-                    if text == PERSON {
-                        limits["not"] = json!({"const": NIL});
+                    if text == PERSON_ID_PATTERN {
+                        limits["not"] = json!({"const": NIL_UUID});
                     }
                     limits
                 }
@@ -191,7 +193,8 @@ fn join(path: &str, name: &str) -> String {
 }
 
 fn pattern(text: &str, may_be_empty: bool) -> String {
-    let (_, pattern) = SAMPLES.iter().find(|(sample, _)| *sample == text).expect("a text of the table");
+    let (_, pattern) =
+        FORMAT_SAMPLES.iter().find(|(sample, _)| *sample == text).expect("a text of the table");
     let provinces = ledger::Province::ALL.map(|code| code.to_string()).join("|");
     let pattern = pattern.replace(PROVINCE, &format!("({provinces})"));
     if may_be_empty { format!("^({pattern})?$") } else { format!("^{pattern}$") }
@@ -213,9 +216,9 @@ fn largest_accepted(max: u64, accepts: impl Fn(u64) -> bool) -> u64 {
 }
 
 /// Values that a field may accept.
-fn candidates(field: &FieldDescriptor) -> Vec<Value> {
+fn candidate_values(field: &FieldDescriptor) -> Vec<Value> {
     let values: Vec<Value> = match field.kind() {
-        Kind::String => SAMPLES.iter().map(|(text, _)| (*text).into()).collect(),
+        Kind::String => FORMAT_SAMPLES.iter().map(|(text, _)| (*text).into()).collect(),
         Kind::Enum(enum_values) => enum_values.values().map(|word| word.name().into()).collect(),
         Kind::Message(time) if time.full_name() == "google.protobuf.Timestamp" => {
             vec!["2026-12-22T00:00:00Z".into()]
@@ -262,20 +265,20 @@ fn refused_field(transaction: &Value) -> Option<String> {
 
 /// Fills in the missing fields until the transaction is accepted. Returns none if the value of the field
 /// `fixed` is refused.
-fn complete(mut transaction: Value, fixed: &str) -> Option<Value> {
+fn fill_missing_fields(mut transaction: Value, fixed: &str) -> Option<Value> {
     for _ in 0..99 {
         let Some(field_path) = refused_field(&transaction) else { return Some(transaction) };
         let given = field_path.split(['.', '[']).try_fold(&transaction, |value, name| value.get(name));
         if field_path.trim_end_matches("[0]") == fixed && given.is_some_and(|value| !value.is_object()) {
             return None;
         }
-        transaction = with_missing_field(&transaction, &field_path)?;
+        transaction = with_missing_field_filled(&transaction, &field_path)?;
     }
     panic!("{fixed} leads to {transaction}, which is never accepted");
 }
 
 /// A copy of a transaction with a value for the field that was missing.
-fn with_missing_field(transaction: &Value, field_path: &str) -> Option<Value> {
+fn with_missing_field_filled(transaction: &Value, field_path: &str) -> Option<Value> {
     let mut path = String::new();
     let mut message = transaction_message();
     for name in field_path.split('.') {
@@ -286,21 +289,21 @@ fn with_missing_field(transaction: &Value, field_path: &str) -> Option<Value> {
                 path = join(&path, name);
                 message = inner;
             }
-            _ => return first_accepted(transaction, &field, &path, field_path),
+            _ => return with_first_accepted_value(transaction, &field, &path, field_path),
         }
     }
     // A oneof is unset: the error names either the oneof or its message.
     let choice = message.oneofs().find(|choice| !choice.is_synthetic())?;
-    first_accepted(transaction, &choice.fields().next()?, &path, field_path)
+    with_first_accepted_value(transaction, &choice.fields().next()?, &path, field_path)
 }
 
-fn first_accepted(
+fn with_first_accepted_value(
     transaction: &Value,
     field: &FieldDescriptor,
     path: &str,
     field_path: &str,
 ) -> Option<Value> {
-    let tried = candidates(field).into_iter().map(|value| with_field(transaction, field, path, value));
+    let tried = candidate_values(field).into_iter().map(|value| with_field(transaction, field, path, value));
     let mut tried = tried.filter(|tried| {
         field.kind().as_message().is_some() || refused_field(tried).as_deref() != Some(field_path)
     });

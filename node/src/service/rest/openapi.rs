@@ -1,8 +1,8 @@
 //! Writes `docs/openapi.json` from the routes and the descriptors of the API, and checks that it is current.
 
-use super::limits::Limits;
+use super::limits::FieldLimits;
 use super::{FEED_PAGE_PATH, REQUEST_ID_PATH, applications, feed_method, operations, paths};
-use super::{OPENAPI, to_v2_path};
+use super::{OPENAPI_DOCUMENT, to_v2_path};
 use prost_reflect::{
     EnumDescriptor, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, MethodDescriptor,
 };
@@ -11,12 +11,12 @@ use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::{env, fs};
 
-const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/openapi.json");
+const OPENAPI_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/openapi.json");
 const DESCRIPTION: &str = "Submits transactions to the ledger and reads it, with JSON. docs/http.md shows the first steps, and docs/app.md those of the app. \
     Every connection needs a client certificate. Status 200 means that the answer is final, also if it is a refusal. \
     After any other status, or without an answer, send the same transaction again with the same request id: it is \
     never done twice. Later versions add fields and enum values to answers: ignore what you do not know.";
-const FEED_PAGE: &str = "The next events of `Feed`, as one answer. It comes at once, also without events. Ask again with its \
+const FEED_PAGE_DESCRIPTION: &str = "The next events of `Feed`, as one answer. It comes at once, also without events. Ask again with its \
     `next` as `from_index`: at once if that is not above `committed`, and otherwise after a pause.";
 const PENDING: &str = "The transaction has made an application (event `application_made`), and no quota is set. The \
     donor's province funds or declines it: see GetApplication. In a forecast, this says nothing about the donor's balance.";
@@ -31,7 +31,7 @@ fn comment(file: &FileDescriptor, path: &[i32]) -> String {
 
 /// The side that writes a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Side {
+enum MessageDirection {
     /// Clients. Their schemas are strict.
     Request,
     /// The ledger. Later versions may add fields and enum values.
@@ -41,22 +41,22 @@ enum Side {
 /// All schemas that were referenced so far.
 #[derive(Default)]
 struct Schemas {
-    messages: BTreeMap<(String, Side), MessageDescriptor>,
-    enums: BTreeMap<(String, Side), EnumDescriptor>,
+    messages: BTreeMap<(String, MessageDirection), MessageDescriptor>,
+    enums: BTreeMap<(String, MessageDirection), EnumDescriptor>,
     /// The names of the messages and enums that clients send.
     sent: BTreeSet<String>,
-    limits: Limits,
+    limits: FieldLimits,
 }
 
 impl Schemas {
     /// A schema's name. Code generators need it to be unique across both sides.
-    fn name(&self, (name, side): &(String, Side)) -> String {
-        let is_second = *side == Side::Answer && self.sent.contains(name);
+    fn name(&self, (name, side): &(String, MessageDirection)) -> String {
+        let is_second = *side == MessageDirection::Answer && self.sent.contains(name);
         format!("{name}{}", if is_second { "Answer" } else { "" })
     }
 
     /// The schema of a field's value.
-    fn value(&mut self, kind: &Kind, side: Side) -> Value {
+    fn value(&mut self, kind: &Kind, side: MessageDirection) -> Value {
         let key = match kind {
             Kind::Bool => return json!({"type": "boolean"}),
             Kind::Double => return json!({"type": "number"}),
@@ -69,7 +69,7 @@ impl Schemas {
                 return json!({"type": "string", "format": "date-time"});
             }
             // Untyped, to avoid a second schema per transaction type.
-            Kind::Message(message) if side == Side::Answer && message.name() == "Transaction" => {
+            Kind::Message(message) if side == MessageDirection::Answer && message.name() == "Transaction" => {
                 return json!({"type": "object", "additionalProperties": true});
             }
             Kind::Enum(enumeration) => {
@@ -89,9 +89,9 @@ impl Schemas {
         json!({"$ref": format!("#/components/schemas/{}", self.name(&key))})
     }
 
-    fn field(&mut self, field: &FieldDescriptor, side: Side) -> Value {
+    fn field_schema(&mut self, field: &FieldDescriptor, side: MessageDirection) -> Value {
         let mut value = self.value(&field.kind(), side);
-        let mut limits = if side == Side::Request { self.limits.of(field) } else { Map::new() };
+        let mut limits = if side == MessageDirection::Request { self.limits.of(field) } else { Map::new() };
         if field.is_list() {
             extend(&mut value, limits.remove("items"));
             value = json!({"type": "array", "items": value});
@@ -101,13 +101,13 @@ impl Schemas {
         value
     }
 
-    fn message(&mut self, message: &MessageDescriptor, side: Side) -> Value {
+    fn message(&mut self, message: &MessageDescriptor, side: MessageDirection) -> Value {
         let mut properties = Map::new();
         for field in message.fields() {
-            properties.insert(field.name().into(), self.field(&field, side));
+            properties.insert(field.name().into(), self.field_schema(&field, side));
             let has_texts = |enumeration: &EnumDescriptor| match enumeration.name() {
                 "Reason" => true,
-                "DeclineReason" => side == Side::Answer,
+                "DeclineReason" => side == MessageDirection::Answer,
                 _ => false,
             };
             if field.kind().as_enum().is_some_and(has_texts) && !field.is_list() {
@@ -115,15 +115,17 @@ impl Schemas {
             }
         }
         let is_required = |field: &FieldDescriptor| match side {
-            Side::Request => self.limits.is_required(field),
+            MessageDirection::Request => self.limits.is_required(field),
             // Older nodes do not send what was added later.
-            Side::Answer => !field.supports_presence() && is_promised(message, field),
+            MessageDirection::Answer => {
+                !field.supports_presence() && is_published_as_required(message, field)
+            }
         };
         let required: Vec<Value> =
             message.fields().filter(is_required).map(|field| field.name().into()).collect();
         let mut schema = json!({
             "type": "object", "description": comment(&message.parent_file(), message.path()), "properties": properties,
-            "additionalProperties": side == Side::Answer,
+            "additionalProperties": side == MessageDirection::Answer,
         });
         // Generators of clients cannot cope with `oneOf` here.
         for choice in message.oneofs().filter(|choice| !choice.is_synthetic()) {
@@ -133,7 +135,7 @@ impl Schemas {
             schema["description"] =
                 format!("{} {text}", schema["description"].as_str().unwrap_or_default()).into();
         }
-        if side == Side::Request && message.name() == "Caller" {
+        if side == MessageDirection::Request && message.name() == "Caller" {
             extend(&mut schema, Some(json!({"minProperties": 1, "maxProperties": 1})));
         }
         if message.name() == "Consistency" {
@@ -145,11 +147,12 @@ impl Schemas {
         schema
     }
 
-    fn enumeration(&self, enumeration: &EnumDescriptor, side: Side) -> Value {
-        let accepted = self.limits.enum_values(enumeration.name()).filter(|_| side == Side::Request);
+    fn enum_schema(&self, enumeration: &EnumDescriptor, side: MessageDirection) -> Value {
+        let accepted =
+            self.limits.enum_values(enumeration.name()).filter(|_| side == MessageDirection::Request);
         let is_accepted = |variant: &str| match accepted {
             Some(words) => words.contains(variant),
-            None => side == Side::Answer || !variant.ends_with("_UNSPECIFIED"),
+            None => side == MessageDirection::Answer || !variant.ends_with("_UNSPECIFIED"),
         };
         let variants = || enumeration.values().filter(|variant| is_accepted(variant.name()));
         // `values` is sorted by number, and the comments explain each.
@@ -158,12 +161,12 @@ impl Schemas {
             format!("{}: {text}", variant.name())
         });
         let description = comment(&enumeration.parent_file(), enumeration.path());
-        let more = if side == Side::Answer { " Later versions may add values." } else { "" };
+        let more = if side == MessageDirection::Answer { " Later versions may add values." } else { "" };
         let pending =
             (enumeration.name() == "Outcome").then(|| format!("{}: {PENDING}", applications::PENDING));
         let about = about.chain(pending).collect::<Vec<_>>().join("\n");
         let mut schema = json!({"type": "string", "description": format!("{description}{more}\n\n{about}")});
-        if side == Side::Request {
+        if side == MessageDirection::Request {
             schema["enum"] = variants().map(|variant| Value::from(variant.name())).collect();
         }
         schema
@@ -180,7 +183,7 @@ fn json_content(schema: &Value) -> Value {
 }
 
 /// The parameters in the query: all plain fields that are not in the path, also those of inner messages.
-fn parameters(
+fn collect_query_parameters(
     schemas: &mut Schemas,
     message: &MessageDescriptor,
     prefix: &str,
@@ -192,12 +195,12 @@ fn parameters(
         let is_in_path = path.contains(&format!("{{{name}}}"));
         match field.kind() {
             Kind::Message(inner) if inner.fields().len() > 0 && prefix.is_empty() => {
-                parameters(schemas, &inner, &format!("{name}."), path, found);
+                collect_query_parameters(schemas, &inner, &format!("{name}."), path, found);
             }
             kind => {
                 let mut schema = match &kind {
                     Kind::Message(_) => json!({"type": "string", "maxLength": 0}),
-                    kind => schemas.value(kind, Side::Request),
+                    kind => schemas.value(kind, MessageDirection::Request),
                 };
                 let limits = schemas.limits.of_parameter(&name);
                 match limits.get("pattern").and_then(Value::as_str) {
@@ -232,7 +235,7 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
     let single = method.input().get_field_by_name("transaction").filter(|_| is_post);
     let mut found = Vec::new();
     if !is_post {
-        parameters(schemas, &method.input(), "", path, &mut found);
+        collect_query_parameters(schemas, &method.input(), "", path, &mut found);
     }
     let is_feed_page = path == FEED_PAGE_PATH;
     let is_second = path.contains("/areas/{area}/days") || path.contains("/areas/{area}/accounts");
@@ -240,7 +243,7 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
     let mut description = comment(&method.parent_service().parent_file(), method.path());
     if is_feed_page {
         id = "ListEvents".into();
-        description = FEED_PAGE.into();
+        description = FEED_PAGE_DESCRIPTION.into();
     }
     found.extend(operations::headers(&id, method, &schemas.limits));
     // Tools differ in whether this schema is that of the stream or of an event, so it has no type.
@@ -248,7 +251,7 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
     let answer = match id.as_str() {
         "Watch" => events("Each event has an Entry as data, and its log index as id."),
         "Feed" => events("Each event has a FeedEvent as data, and its id as id."),
-        _ => json_content(&schemas.value(&Kind::Message(method.output()), Side::Answer)),
+        _ => json_content(&schemas.value(&Kind::Message(method.output()), MessageDirection::Answer)),
     };
     let mut operation = json!({
         "operationId": id,
@@ -262,7 +265,7 @@ fn operation(schemas: &mut Schemas, path: &str, method: &MethodDescriptor, is_po
     });
     if is_post {
         let body = single.map_or_else(|| Kind::Message(method.input()), |field| field.kind());
-        let content = json_content(&schemas.value(&body, Side::Request));
+        let content = json_content(&schemas.value(&body, MessageDirection::Request));
         operation["requestBody"] = json!({"required": true, "content": content});
     }
     operation
@@ -288,18 +291,19 @@ fn routes(file: &str) -> Vec<Route> {
 }
 
 /// All schemas of what clients send, and the names that they take.
-fn requests(routes: &[Route]) -> Schemas {
-    let mut schemas = Schemas { limits: Limits::of_requests(), ..Schemas::default() };
+fn request_schemas(routes: &[Route]) -> Schemas {
+    let mut schemas = Schemas { limits: FieldLimits::of_requests(), ..Schemas::default() };
     for Route { path, method, is_post } in routes {
         operation(&mut schemas, path, method, *is_post);
     }
     let names = schemas.messages.keys().chain(schemas.enums.keys());
-    schemas.sent = names.filter(|(_, side)| *side == Side::Request).map(|(name, _)| name.clone()).collect();
+    schemas.sent =
+        names.filter(|(_, side)| *side == MessageDirection::Request).map(|(name, _)| name.clone()).collect();
     schemas
 }
 
 fn document(routes: &[Route]) -> Value {
-    let mut schemas = requests(routes);
+    let mut schemas = request_schemas(routes);
     let mut paths = Map::new();
     for Route { path, method, is_post } in routes {
         let operation = operation(&mut schemas, path, method, *is_post);
@@ -322,14 +326,14 @@ fn document(routes: &[Route]) -> Value {
     // No other schema references the data of server-sent events.
     for name in ["gongji.v1.Entry", "gongji.v1.FeedEvent"] {
         let data = super::json::POOL.get_message_by_name(name).expect("the message");
-        schemas.value(&Kind::Message(data), Side::Answer);
+        schemas.value(&Kind::Message(data), MessageDirection::Answer);
     }
     let mut all = Map::new();
     for (key, message) in schemas.messages.clone() {
         all.insert(schemas.name(&key), schemas.message(&message, key.1));
     }
     for (key, enumeration) in &schemas.enums {
-        all.insert(schemas.name(key), schemas.enumeration(enumeration, key.1));
+        all.insert(schemas.name(key), schemas.enum_schema(enumeration, key.1));
     }
     all.insert(
         "ReasonText".into(),
@@ -377,19 +381,19 @@ fn document(routes: &[Route]) -> Value {
 }
 
 /// True if the checked-in `docs/openapi.json` marks this response field as required.
-fn is_promised(message: &MessageDescriptor, field: &FieldDescriptor) -> bool {
+fn is_published_as_required(message: &MessageDescriptor, field: &FieldDescriptor) -> bool {
     static COMMITTED: std::sync::LazyLock<Value> =
-        std::sync::LazyLock::new(|| serde_json::from_str(OPENAPI).expect("the description is JSON"));
+        std::sync::LazyLock::new(|| serde_json::from_str(OPENAPI_DOCUMENT).expect("the description is JSON"));
     let required = COMMITTED["components"]["schemas"][message.name()]["required"].as_array();
     required.is_some_and(|required| required.contains(&field.name().into()))
 }
 
 #[test]
 fn the_description_of_the_routes_is_current() {
-    let mut found = fs::read_to_string(PATH).expect("the description");
+    let mut found = fs::read_to_string(OPENAPI_FILE).expect("the description");
     let text = serde_json::to_string_pretty(&document(&routes(&found))).expect("JSON") + "\n";
     if env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::write(PATH, &text).expect("written");
+        fs::write(OPENAPI_FILE, &text).expect("written");
         found.clone_from(&text);
     }
     let differs = found.lines().zip(text.lines()).find(|(found, text)| found != text);
@@ -398,7 +402,10 @@ fn the_description_of_the_routes_is_current() {
         "docs/openapi.json is old: {differs:?}\nUPDATE_GOLDENFILES=1 cargo test --workspace --lib openapi writes it"
     );
     assert!(found.contains(Reason::BalanceExceeded.as_str_name()), "no schemas");
-    for header in super::call::METADATA.into_iter().chain([super::IDEMPOTENCY_KEY, super::LAST_EVENT_ID]) {
+    for header in super::call::METADATA_HEADERS
+        .into_iter()
+        .chain([super::IDEMPOTENCY_KEY_HEADER, super::LAST_EVENT_ID_HEADER])
+    {
         assert!(
             found.to_lowercase().contains(&format!("\"name\": \"{header}\"")),
             "no operation has {header}"

@@ -1,6 +1,6 @@
 //! The tags and the headers of the operations in `docs/openapi.json`.
 
-use super::limits::Limits;
+use super::limits::FieldLimits;
 use crate::trust::access::Access;
 use prost_reflect::MethodDescriptor;
 use serde_json::{Value, json};
@@ -36,7 +36,7 @@ pub(super) fn tag(method: &MethodDescriptor) -> &'static str {
 }
 
 /// The headers that the node reads for an operation. Each is for some clients only, so none is required.
-pub(super) fn headers(id: &str, method: &MethodDescriptor, limits: &Limits) -> Vec<Value> {
+pub(super) fn headers(id: &str, method: &MethodDescriptor, limits: &FieldLimits) -> Vec<Value> {
     let is_personal = Access::of(&format!("/gongji.v1.Query/{}", method.name())).is_personal;
     let mut headers = Vec::new();
     let mut add = |name: &str, mut schema: Value, description: &str| {

@@ -16,7 +16,7 @@ use tonic::{Code, Status};
 use wire::json;
 
 /// Reasons that are not final, because an earlier attempt with the same request id may have succeeded.
-const NOT_FINAL: [Reason; 5] = [
+const PROVISIONAL_REASONS: [Reason; 5] = [
     Reason::OutcomeUnknown,
     Reason::RequestTooEarly,
     Reason::RequestExpired,
@@ -90,7 +90,7 @@ fn provisional_reason(body: &Value) -> Option<Reason> {
         result["reason"].as_str().and_then(Reason::from_str_name).unwrap_or_default()
     });
     // An unknown outcome takes precedence, because the request must be sent again.
-    let not_final = reasons.filter(|reason| NOT_FINAL.contains(reason));
+    let not_final = reasons.filter(|reason| PROVISIONAL_REASONS.contains(reason));
     not_final.max_by_key(|reason| *reason == Reason::OutcomeUnknown)
 }
 

@@ -18,7 +18,7 @@ use wire::json;
 /// The position from which a client resumes, given by the id of the last server-sent event that it has
 /// received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct LastEvent {
+pub(super) struct ResumePosition {
     /// The first entry that the client has not received in full.
     pub from_index: u64,
     /// The last event of this entry that it has received.
@@ -33,18 +33,18 @@ struct EventId {
     number: u64,
 }
 
-impl LastEvent {
+impl ResumePosition {
     /// Reads a log index, or for a feed also the id of an event.
-    pub(super) fn parse(id: &HeaderValue, is_feed: bool) -> Result<LastEvent, Status> {
+    pub(super) fn parse(id: &HeaderValue, is_feed: bool) -> Result<ResumePosition, Status> {
         let id = id.to_str().unwrap_or_default();
         if let Some(from_index) = id.parse::<u64>().ok().and_then(|index| index.checked_add(1)) {
-            return Ok(LastEvent { from_index, within: None });
+            return Ok(ResumePosition { from_index, within: None });
         }
         let within = if is_feed { parse_event_id(id) } else { None };
         let message =
             if is_feed { "is neither a log index nor the id of an event" } else { "is no log index" };
         let event = within.ok_or_else(|| status::bad_field("Last-Event-ID", message))?;
-        Ok(LastEvent { from_index: event.index, within })
+        Ok(ResumePosition { from_index: event.index, within })
     }
 }
 
@@ -62,9 +62,12 @@ pub(super) async fn watch(messages: ResponseMessages) -> Result<Response, Status
 
 /// Sends each event of a feed as a server-sent event with its own id. The index of the last whole entry
 /// follows as an id alone.
-pub(super) async fn feed(messages: ResponseMessages, last: Option<LastEvent>) -> Result<Response, Status> {
+pub(super) async fn feed(
+    messages: ResponseMessages,
+    last: Option<ResumePosition>,
+) -> Result<Response, Status> {
     let last_seen = last.and_then(|last| last.within);
-    server_sent_events(messages, move |message| feed_events(message, last_seen)).await
+    server_sent_events(messages, move |message| format_feed_events(message, last_seen)).await
 }
 
 /// Sends a text for each message, and an error as the last event.
@@ -100,7 +103,7 @@ fn parse_u64(value: &Value) -> u64 {
 }
 
 /// Writes the events of a `FeedResponse` that follow the last one that the client has seen.
-fn feed_events(message: &DynamicMessage, last_seen: Option<EventId>) -> String {
+fn format_feed_events(message: &DynamicMessage, last_seen: Option<EventId>) -> String {
     let mut message = json::write(message, false);
     add_reason_texts(&mut message);
     applications::explain(&mut message);

@@ -3,7 +3,7 @@
 use super::{StartingNode, refusal};
 use crate::offline::data_dir::DataDir;
 use crate::raft::load_members;
-use crate::raft::salvage::Salvage;
+use crate::raft::salvage::SalvagedLog;
 use crate::service::peer::restored_from_copy_error;
 use crate::service::peer::serve_snapshot::{MAX_RESPONSE_BYTES, wanted_parts};
 use crate::service::{fault_status, task_status};
@@ -23,7 +23,7 @@ pub(crate) struct StartupFiles {
     dir: PathBuf,
     is_copy: bool,
     /// The log, read on first use. The lock is held while its files are read or replaced.
-    log: Mutex<Option<Arc<Salvage>>>,
+    log: Mutex<Option<Arc<SalvagedLog>>>,
     /// The state, while it is open. Readers hold the lock, so that the startup code can close it safely.
     state: RwLock<Option<State>>,
 }
@@ -35,11 +35,11 @@ impl StartupFiles {
     }
 
     /// The readable records of the log. It blocks.
-    pub fn log(&self) -> Result<Arc<Salvage>, Fault> {
+    pub fn log(&self) -> Result<Arc<SalvagedLog>, Fault> {
         let mut log = self.log.lock();
         match &*log {
             Some(read) => Ok(read.clone()),
-            None => Ok(log.insert(Arc::new(Salvage::read(&self.dir.join("log"))?)).clone()),
+            None => Ok(log.insert(Arc::new(SalvagedLog::read(&self.dir.join("log"))?)).clone()),
         }
     }
 
@@ -77,13 +77,13 @@ impl StartingNode {
         let header = header.ok_or_else(refusal)?;
         Identity::of(request.extensions())?.authenticate_node(header.from)?;
         let is_for_this_node = header.to == self.pool.node()
-            && header.instance == self.pool.instance()[..]
+            && header.instance == self.pool.data_dir_id()[..]
             && self.pool.cluster().is_some_and(|cluster| header.cluster == cluster[..]);
         if is_for_this_node { Ok(self.pool.reply_header(header.from)) } else { Err(refusal()) }
     }
 
     /// Reads from the files for a peer, if that is a member.
-    async fn read_for<T: Send + 'static>(
+    async fn read_for_peer<T: Send + 'static>(
         self: Arc<Self>,
         peer: u64,
         read: impl FnOnce(&StartupFiles) -> Result<T, Status> + Send + 'static,
@@ -114,7 +114,7 @@ impl StartingNode {
         if self.files.is_copy {
             return Err(restored_from_copy_error());
         }
-        let described = self.read_for(header.to, |files| {
+        let described = self.read_for_peer(header.to, |files| {
             let membership = files.with_state(|state| state.applied().membership).unwrap_or_default();
             let log = files.log().map_err(fault_status)?;
             // A folder without a vote may be the mount point of a missing disk.
@@ -129,7 +129,7 @@ impl StartingNode {
     ) -> Result<pb::GetEntriesResponse, Status> {
         let header = self.check_header(&request, request.get_ref().header.as_ref())?;
         let wanted = request.get_ref().first..=request.get_ref().last;
-        let lent = self.read_for(header.to, |files| {
+        let lent = self.read_for_peer(header.to, |files| {
             // Holds the lock, because an entry whose file is being replaced would be mistaken for a lost
             // entry.
             files.log().map_err(fault_status)?;
@@ -150,7 +150,7 @@ impl StartingNode {
             parts: state.parts_for_peer(&wanted, &[], max_bytes).into_iter().map(Bytes::from).collect(),
             stored_bytes: state.parts_bytes(),
         };
-        let lent = self.read_for(header.to, |files| files.with_state(read).ok_or_else(refusal));
+        let lent = self.read_for_peer(header.to, |files| files.with_state(read).ok_or_else(refusal));
         Ok(pb::GetPartsResponse { header: Some(header), ..lent.await? })
     }
 
@@ -163,7 +163,7 @@ impl StartingNode {
         let max_bytes = request.get_ref().most_bytes.min(MAX_RESPONSE_BYTES) as usize;
         let read = move |state: &State| state.journal_bytes_for_peer(from, max_bytes).map_err(fault_status);
         let records =
-            self.read_for(header.to, move |files| files.with_state(read).ok_or_else(refusal)?).await?;
+            self.read_for_peer(header.to, move |files| files.with_state(read).ok_or_else(refusal)?).await?;
         Ok(pb::GetRecordsResponse { header: Some(header), records: records.into() })
     }
 }

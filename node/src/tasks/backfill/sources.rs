@@ -1,8 +1,8 @@
 //! The other nodes as sources of journal records: finds one that has them, and verifies what it sends.
 
 use super::Backfill;
-use crate::notary::{Anchor, PageProof, Verifier};
-use crate::peers::{NEWEST_DIGEST, StatusDetail};
+use crate::notary::{Anchor, PageProof, VerificationMethod};
+use crate::peers::{NEWEST_DIGEST_INDEX, StatusDetail};
 use crate::raft::{Member, NodeId};
 use host::fault::Fault;
 use state::{FetchedRecords, Gap};
@@ -27,7 +27,7 @@ impl Sources<'_> {
     pub(super) async fn find(task: &Backfill) -> Sources<'_> {
         let answered = task.peers.call_all(|node, member| async move {
             task.peers
-                .fetch_status(node, &member, NEWEST_DIGEST, StatusDetail::Short)
+                .fetch_status(node, &member, NEWEST_DIGEST_INDEX, StatusDetail::Short)
                 .await
                 .ok()
                 .map(|_| member)
@@ -40,23 +40,23 @@ impl Sources<'_> {
 
     /// The first index in a range that some peer can supply: the range's start, or else the oldest entry that
     /// the peers have kept.
-    pub(super) async fn first_available(&mut self, range: Gap) -> Result<Option<u64>, Fault> {
-        if self.has(range.first, range).await? {
+    pub(super) async fn first_available_index(&mut self, range: Gap) -> Result<Option<u64>, Fault> {
+        if self.can_supply_from(range.first, range).await? {
             return Ok(Some(range.first));
         }
-        if range.first == range.last || !self.has(range.last, range).await? {
+        if range.first == range.last || !self.can_supply_from(range.last, range).await? {
             return Ok(None);
         }
         let mut lacking = range.first;
         let mut available = range.last;
         while available - lacking > 1 {
             let middle = lacking + (available - lacking) / 2;
-            if self.has(middle, range).await? { available = middle } else { lacking = middle }
+            if self.can_supply_from(middle, range).await? { available = middle } else { lacking = middle }
         }
         Ok(Some(available))
     }
 
-    async fn has(&mut self, first: u64, range: Gap) -> Result<bool, Fault> {
+    async fn can_supply_from(&mut self, first: u64, range: Gap) -> Result<bool, Fault> {
         Ok(self.fetch(Gap { first, ..range }, 1).await?.is_some())
     }
 
@@ -82,8 +82,8 @@ impl Sources<'_> {
             let records = host::blocking(move || FetchedRecords::decode(bytes.into(), range)).await?;
             let is_verified = match (&records, verifier) {
                 (None, _) => false,
-                (Some(records), Verifier::Checksums) => records.is_vouched,
-                (Some(records), Verifier::Tree(anchor)) => {
+                (Some(records), VerificationMethod::Checksums) => records.is_vouched,
+                (Some(records), VerificationMethod::Tree(anchor)) => {
                     self.verify_against_anchor(node, &member, range.first, records, anchor).await?
                 }
             };

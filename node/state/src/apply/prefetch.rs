@@ -16,7 +16,7 @@ use std::sync::atomic::Ordering;
 const TRANSACTIONS_PER_STEP: usize = 256;
 /// The number of earlier transactions that may still be waiting to be applied. Each needs a slot in the
 /// request table for its answer.
-const TRANSACTIONS_AHEAD: usize = 2_048;
+const MAX_PENDING_TRANSACTIONS: usize = 2_048;
 /// The number of dry runs whose disk reads run in parallel.
 const DRY_RUNS_PER_STEP: usize = 16;
 
@@ -55,10 +55,10 @@ impl State {
         let mut memory = self.inner.memory.write();
         if self.inner.poison.check().is_ok() {
             let _on_miss = OnMiss::Unwind.enter();
-            let fetches: [&dyn Fn(&mut ledger::State); 2] =
-                [&|state| state.requests.prefetch_free_slots(TRANSACTIONS_AHEAD + entry_len), &|state| {
-                    ledger::prefetch_from_disk(state, stamp, transactions)
-                }];
+            let fetches: [&dyn Fn(&mut ledger::State); 2] = [
+                &|state| state.requests.prefetch_free_slots(MAX_PENDING_TRANSACTIONS + entry_len),
+                &|state| ledger::prefetch_from_disk(state, stamp, transactions),
+            ];
             overlap(fetches, |fetch| fetch(&mut memory.ledger));
         }
     }

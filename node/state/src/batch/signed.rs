@@ -94,12 +94,12 @@ impl SignedTransactions {
     /// The approximate size of the sender signatures in a log entry.
     pub fn signature_bytes(&self) -> usize {
         /// The size of a signature's number and length fields.
-        const FIXED_BYTES: usize = 16;
+        const SIGNATURE_FIXED_BYTES: usize = 16;
         /// The position and the hash of a malformed transaction.
-        const MALFORMED_BYTES: usize = 36;
+        const BYTES_PER_MALFORMED: usize = 36;
         self.seals
             .iter()
-            .map(|seal| FIXED_BYTES + MALFORMED_BYTES * seal.malformed.len() + seal.seal.len())
+            .map(|seal| SIGNATURE_FIXED_BYTES + BYTES_PER_MALFORMED * seal.malformed.len() + seal.seal.len())
             .sum()
     }
 }

@@ -4,8 +4,8 @@ use parking_lot::Mutex;
 use std::time::{Duration, Instant};
 
 /// A checkpoint works for this time, and then pauses.
-const WORK_SLICE: Duration = Duration::from_millis(1);
-const PAUSE: Duration = Duration::from_millis(2);
+const WORK_SLICE_DURATION: Duration = Duration::from_millis(1);
+const PAUSE_DURATION: Duration = Duration::from_millis(2);
 /// A ledger without an entry for this time is idle.
 const IDLE_AFTER: Duration = Duration::from_millis(50);
 
@@ -24,8 +24,8 @@ impl Pacer {
     /// Pauses if it is time to. The ledger must not be locked.
     pub(super) fn pace(&self) {
         let is_busy = self.last_entry.lock().is_some_and(|time| time.elapsed() < IDLE_AFTER);
-        if is_busy && self.last_pause.lock().is_none_or(|time| time.elapsed() >= WORK_SLICE) {
-            std::thread::sleep(PAUSE);
+        if is_busy && self.last_pause.lock().is_none_or(|time| time.elapsed() >= WORK_SLICE_DURATION) {
+            std::thread::sleep(PAUSE_DURATION);
             *self.last_pause.lock() = Some(Instant::now());
         }
     }

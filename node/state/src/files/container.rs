@@ -78,7 +78,7 @@ pub(crate) fn encode_footer(records: u64, hash: [u8; 32]) -> Vec<u8> {
 }
 
 /// Files are synced in steps of this size, because one large sync would delay the syncs of the Raft log.
-const SYNC_BYTES: u64 = 4 << 20;
+const BYTES_PER_SYNC: u64 = 4 << 20;
 
 /// Writes a container.
 pub(crate) struct BlockWriter {
@@ -189,7 +189,7 @@ impl BlockWriter {
         let before = self.bytes;
         self.bytes += bytes.len() as u64;
         self.file.write_all(bytes).map_err(|e| Fault::io("write file", &self.path, e))?;
-        if before / SYNC_BYTES < self.bytes / SYNC_BYTES {
+        if before / BYTES_PER_SYNC < self.bytes / BYTES_PER_SYNC {
             host::sync_data(self.file.get_ref(), &self.path)
                 .map_err(|e| Fault::io("sync file", &self.path, e))?;
         }

@@ -29,7 +29,7 @@ impl JournalFiles {
 
     /// The first index of the newest file beyond the retention limit. Also records it, so that earlier gaps
     /// are not filled.
-    pub(super) fn newest_expired(&self) -> Option<u64> {
+    pub(super) fn update_expired_index(&self) -> Option<u64> {
         let keep_bytes = self.keep_bytes?;
         let mut bytes = 0;
         let expired = self.closed_files().into_iter().find(|file| {

@@ -38,7 +38,7 @@ struct Span {
 
 impl SourceFile {
     /// The first span that ends at this index or later. Earlier ones are dropped.
-    fn span_after(&mut self, index: u64) -> Result<Option<&mut Span>, Fault> {
+    fn advance_to_span(&mut self, index: u64) -> Result<Option<&mut Span>, Fault> {
         if self.spans.is_none() {
             self.spans = Some(self.read()?);
         }
@@ -192,7 +192,7 @@ impl SalvagedJournals {
 
         let mut next_known = self.waiting.last().map_or(u64::MAX, |file| file.first);
         for file in &mut self.current {
-            let Some(span) = file.span_after(index)? else { continue };
+            let Some(span) = file.advance_to_span(index)? else { continue };
             if span.first > index {
                 next_known = next_known.min(span.first);
                 continue;

@@ -37,12 +37,12 @@ const INDEX_FIELD: Range<usize> = 8..16;
 const STAMP_FIELD: Range<usize> = 16..24;
 const RAW_LENGTH_FIELD: Range<usize> = 24..28;
 /// The bytes of a record's head that count in its length: all after the checksum.
-const COUNTED_HEAD_BYTES: usize = RECORD_HEAD_BYTES - CRC_FIELD.end;
+const HEAD_BYTES_AFTER_CRC: usize = RECORD_HEAD_BYTES - CRC_FIELD.end;
 
 /// The size of the buffers for reading and writing segments.
 pub(crate) const BUFFER_BYTES: usize = 256 << 10;
 /// The largest entry. Real ones are much smaller.
-pub(crate) const MAX_RAW_BYTES: usize = 256 << 20;
+pub(crate) const MAX_RAW_RECORD_BYTES: usize = 256 << 20;
 /// The distance between two seek points, in bytes of a segment.
 const SEEK_POINT_INTERVAL: u64 = 256 << 10;
 
@@ -63,7 +63,7 @@ impl Gap {
 
 /// The content of MARK: the durable part of the journal, and its gaps.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Mark {
+pub(crate) struct DurableMark {
     /// The first index of the segment that was being written, or 0 if there was none.
     pub(crate) segment: u64,
     /// The durable length of that segment.
@@ -75,7 +75,7 @@ pub(crate) struct Mark {
     pub(crate) gaps: Vec<Gap>,
 }
 
-impl Mark {
+impl DurableMark {
     /// The number of bytes that must be durable in a segment with this first index and length. Zero if the
     /// segment was created after MARK was written. An earlier segment has at least its head, so an empty file
     /// is damage rather than a torn write.
@@ -149,7 +149,7 @@ pub(crate) struct RawRecord {
 impl RawRecord {
     /// Encodes the head of this record for its body as it is stored.
     pub(crate) fn encode_head(&self, body: &[u8]) -> [u8; RECORD_HEAD_BYTES] {
-        let length = u32::try_from(COUNTED_HEAD_BYTES + body.len()).expect("an entry is far below 4 GiB");
+        let length = u32::try_from(HEAD_BYTES_AFTER_CRC + body.len()).expect("an entry is far below 4 GiB");
         let raw_length = u32::try_from(self.raw.len()).expect("an entry is far below 4 GiB");
         let mut head = [0; RECORD_HEAD_BYTES];
         head[LENGTH_FIELD].copy_from_slice(&length.to_le_bytes());
@@ -195,7 +195,7 @@ impl JournalFiles {
         std::iter::from_fn(move || {
             while from <= until {
                 let first = from;
-                let next_backfill = backfills.first_after(first);
+                let next_backfill = backfills.first_file_from_index(first);
                 if let Some(BackfillFile { segment, last }) =
                     next_backfill.filter(|file| file.segment.first <= first)
                 {
@@ -385,7 +385,7 @@ impl<R: Read> RecordReader<R> {
 
     pub(super) fn next(&mut self) -> Result<NextRecord, Fault> {
         match self.read_record() {
-            Err(e) if host::is_unreadable(&e) => Ok(NextRecord::Damage(files::UNREADABLE)),
+            Err(e) if host::is_unreadable(&e) => Ok(NextRecord::Damage(files::UNREADABLE_MESSAGE)),
             read => read.map_err(|e| Fault::io("read journal", &self.path, e)),
         }
     }
@@ -409,10 +409,10 @@ impl<R: Read> RecordReader<R> {
         };
         let length = u32_at(LENGTH_FIELD) as usize;
         let raw_length = u32_at(RAW_LENGTH_FIELD) as usize;
-        let Some(body_length) = length.checked_sub(COUNTED_HEAD_BYTES) else {
+        let Some(body_length) = length.checked_sub(HEAD_BYTES_AFTER_CRC) else {
             return Ok(NextRecord::Damage("a record of an impossible length"));
         };
-        if raw_length > MAX_RAW_BYTES
+        if raw_length > MAX_RAW_RECORD_BYTES
             || body_length > raw_length
             || body_length as u64 > remaining - RECORD_HEAD_BYTES as u64
         {
@@ -503,14 +503,14 @@ pub(super) fn first_index_of(name: &str) -> Option<u64> {
 }
 
 /// Replaces MARK atomically.
-pub(crate) fn write_mark(dir: &Path, mark: &Mark) -> Result<(), Fault> {
+pub(crate) fn write_mark(dir: &Path, mark: &DurableMark) -> Result<(), Fault> {
     files::replace(&dir.join(MARK_FILE), &with_checksum(codec::encode(mark)))
 }
 
 /// Reads MARK. A new journal has none, which is the same as an empty one.
-pub(crate) fn read_mark(dir: &Path) -> Result<Mark, Fault> {
+pub(crate) fn read_mark(dir: &Path) -> Result<DurableMark, Fault> {
     let path = dir.join(MARK_FILE);
-    let Some(bytes) = files::read(&path)? else { return Ok(Mark::default()) };
+    let Some(bytes) = files::read(&path)? else { return Ok(DurableMark::default()) };
     let damaged = |what: &str| corrupt(path.display(), what, dir);
     let body = strip_checksum(&bytes).map_err(damaged)?;
     codec::decode(body).map_err(|e| damaged(&e.to_string()))

@@ -2,8 +2,8 @@
 //! layout.
 
 use super::segment::{
-    BUFFER_BYTES, FIRST_RECORD_OFFSET, Gap, JournalFiles, Mark, RawRecord, Segment, SegmentEnd, add_gap,
-    add_seek_point, encode_head, segment_path, write_mark,
+    BUFFER_BYTES, DurableMark, FIRST_RECORD_OFFSET, Gap, JournalFiles, RawRecord, Segment, SegmentEnd,
+    add_gap, add_seek_point, encode_head, segment_path, write_mark,
 };
 use crate::files;
 use host::fault::Fault;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// Smaller entries are not compressed.
-const MIN_COMPRESSED_BYTES: usize = 1 << 10;
+const MIN_BYTES_TO_COMPRESS: usize = 1 << 10;
 /// The level of zstd. Level 1 saves two thirds of the space, at about 400 MB/s.
 const ZSTD_LEVEL: i32 = 1;
 
@@ -53,7 +53,8 @@ impl SegmentWriter {
             // A write into an unreadable sector would fail.
             let is_end_readable = host::read_exact_at(&file, &segment.path, &mut [0], length - 1).is_ok();
             writer.needs_new_segment = segment.first <= last_index && (ends_in_gap || !is_end_readable);
-            writer.active = Some(ActiveSegment { segment: segment.clone(), file: buffered(file), length });
+            writer.active =
+                Some(ActiveSegment { segment: segment.clone(), file: buffered_writer(file), length });
         }
         Ok(writer)
     }
@@ -64,7 +65,7 @@ impl SegmentWriter {
             self.rotate(record.index)?;
         }
         let mut compressed = None;
-        if record.raw.len() >= MIN_COMPRESSED_BYTES {
+        if record.raw.len() >= MIN_BYTES_TO_COMPRESS {
             let result = self.compressor.compress(&record.raw);
             compressed = Some(result.map_err(|e| Fault::io("compress entry", &self.files.dir, e))?);
         }
@@ -98,7 +99,7 @@ impl SegmentWriter {
     pub(crate) fn sync(&mut self, covered: u64) -> Result<(), Fault> {
         self.sync_file()?;
         let segments = self.files.segments.read().clone();
-        let expired = self.files.newest_expired();
+        let expired = self.files.update_expired_index();
         let closed = &segments[..segments.len().saturating_sub(1)];
         let pruned = closed.partition_point(|segment| Some(segment.first) <= expired);
         let oldest = segments.get(pruned).map_or(0, |segment| segment.first);
@@ -137,7 +138,7 @@ impl SegmentWriter {
     }
 
     /// The end of the active segment, or zeros if there is none.
-    fn active_end(&self) -> SegmentEnd {
+    fn active_segment_end(&self) -> SegmentEnd {
         match &self.active {
             Some(active) => SegmentEnd { first: active.segment.first, length: active.length },
             None => SegmentEnd::default(),
@@ -145,9 +146,12 @@ impl SegmentWriter {
     }
 
     fn write_mark(&self, covered: u64, oldest: u64) -> Result<(), Fault> {
-        let end = self.active_end();
+        let end = self.active_segment_end();
         let gaps = self.files.gaps.read().clone();
-        write_mark(&self.files.dir, &Mark { segment: end.first, length: end.length, covered, oldest, gaps })
+        write_mark(
+            &self.files.dir,
+            &DurableMark { segment: end.first, length: end.length, covered, oldest, gaps },
+        )
     }
 
     /// Syncs the active segment, and begins a new one with this first index.
@@ -155,17 +159,18 @@ impl SegmentWriter {
         self.sync_file()?;
         self.needs_new_segment = false;
         let path = segment_path(&self.files.dir, first);
-        let head = encode_head(first, self.active_end());
+        let head = encode_head(first, self.active_segment_end());
         let file = File::create(&path).and_then(|mut file| file.write_all(&head).map(|()| file));
         let file = file.map_err(|e| Fault::io("create journal", &path, e))?;
         files::sync_dir(&self.files.dir)?;
         let segment = Arc::new(Segment::new(path, first, FIRST_RECORD_OFFSET, Some(Vec::new())));
         self.files.segments.write().push(segment.clone());
-        self.active = Some(ActiveSegment { segment, file: buffered(file), length: FIRST_RECORD_OFFSET });
+        self.active =
+            Some(ActiveSegment { segment, file: buffered_writer(file), length: FIRST_RECORD_OFFSET });
         Ok(())
     }
 }
 
-fn buffered(file: File) -> BufWriter<File> {
+fn buffered_writer(file: File) -> BufWriter<File> {
     BufWriter::with_capacity(BUFFER_BYTES, file)
 }

@@ -4,7 +4,7 @@
 use crate::poison::catch_panic;
 use crate::read::sheet::SpillingWorksheet;
 use crate::recovery::load;
-use crate::store::parts::END_NAME;
+use crate::store::parts::TRAILER_NAME;
 use crate::store::reader::CheckpointReader;
 use crate::{Applied, State, StateSettings};
 use host::fault::Fault;
@@ -58,7 +58,7 @@ impl State {
             let mut same = 0;
             let mut different = 0;
             let mut is_cancelled = false;
-            let scanned = parts.scan_while(&[], END_NAME, &mut |name, row| {
+            let scanned = parts.scan_while(&[], TRAILER_NAME, &mut |name, row| {
                 let on_disk = content_hash(name, &parts.read(name, row.location)?);
                 match in_memory.remove(&xxh3_64(name)) {
                     Some(resident) if resident != on_disk => different += 1,
@@ -71,7 +71,7 @@ impl State {
             if is_cancelled {
                 return Ok(None);
             }
-            let ledger = load::lazily(&disk, &inner.settings.for_audit(), &mut || {});
+            let ledger = load::load_lazily(&disk, &inner.settings.for_audit(), &mut || {});
             let ledger = disk.store.mark_on_corruption(ledger)?;
             Ok(Some(DiskCheck { applied, ledger, same, different: different + in_memory.len() as u64 }))
         })
@@ -90,8 +90,11 @@ impl State {
         let inner = &self.inner;
         let settings = self.inner.settings.for_audit();
         let memory = settings.memory_bytes.unwrap_or(usize::MAX);
-        let mut sheet =
-            SpillingWorksheet::new(&inner.dir.join("snap"), ledger::audit::worksheet_cells(ledger), memory)?;
+        let mut sheet = SpillingWorksheet::new(
+            &inner.dir.join("snap"),
+            ledger::audit::worksheet_cell_count(ledger),
+            memory,
+        )?;
         let mut context = AuditContext { ledger, settings, should_continue };
 
         // A record that cannot be read has poisoned the state already. Any other panic ends only the audit.

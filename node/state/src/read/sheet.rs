@@ -56,7 +56,7 @@ impl SpillingWorksheet {
     }
 
     /// Loads the block of a cell. Returns its slot, and the offset of the cell in it.
-    fn slot(&mut self, cell: u64) -> (&mut Slot, usize) {
+    fn load_slot(&mut self, cell: u64) -> (&mut Slot, usize) {
         let number = cell / CELLS_PER_SLOT as u64;
         let count = self.slots.len() as u64;
         let slot = &mut self.slots[(number % count) as usize];
@@ -89,14 +89,14 @@ fn unlinked_file(path: &Path, bytes: u64) -> io::Result<File> {
 
 impl ledger::audit::Worksheet for SpillingWorksheet {
     fn get(&mut self, cell: u64) -> i128 {
-        let (slot, offset) = self.slot(cell);
+        let (slot, offset) = self.load_slot(cell);
         i128::from_le_bytes(
             slot.bytes[offset..offset + CELL_BYTES].try_into().expect("a cell has the size of an i128"),
         )
     }
 
     fn set(&mut self, cell: u64, number: i128) {
-        let (slot, offset) = self.slot(cell);
+        let (slot, offset) = self.load_slot(cell);
         slot.bytes[offset..offset + CELL_BYTES].copy_from_slice(&number.to_le_bytes());
         slot.has_changed = true;
     }

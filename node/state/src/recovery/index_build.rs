@@ -9,7 +9,7 @@ use crate::poison::Poison;
 use crate::store::Store;
 use crate::store::keys::sort;
 use crate::store::manifest::Manifest;
-use crate::store::parts::END_NAME;
+use crate::store::parts::TRAILER_NAME;
 use crate::store::reader::CheckpointReader;
 use crate::{StateSettings, files};
 use host::fault::Fault;
@@ -36,10 +36,10 @@ pub(super) fn build(store: &Arc<Store>, manifest: &Manifest, settings: &StateSet
     std::fs::create_dir_all(&folder).map_err(|e| Fault::io("create folder", &folder, e))?;
     settings.index_percent.send_replace(Some(0));
 
-    let slices = slice_starts(store, settings)?;
+    let slices = slice_start_names(store, settings)?;
     let mut runs = write_runs(&folder, slices.len(), settings, |slice, path| {
         report_progress(settings, (slice * 100 / slices.len()) as u64);
-        let until = slices.get(slice + 1).map_or(END_NAME, Vec::as_slice);
+        let until = slices.get(slice + 1).map_or(TRAILER_NAME, Vec::as_slice);
         sort::write(path, &mut keys_between(store, &slices[slice], until, settings)?)
     })?;
     while runs.len() > 1 {
@@ -71,10 +71,10 @@ pub(super) fn has_keys(part: &[u8]) -> bool {
 }
 
 /// The name of the first part of each slice.
-fn slice_starts(store: &Store, settings: &StateSettings) -> Result<Vec<Vec<u8>>, Fault> {
+fn slice_start_names(store: &Store, settings: &StateSettings) -> Result<Vec<Vec<u8>>, Fault> {
     let mut starts = Vec::new();
     let mut count = 0usize;
-    store.parts().scan(&[], END_NAME, |name, _| {
+    store.parts().scan(&[], TRAILER_NAME, |name, _| {
         if has_keys(name) {
             if count.is_multiple_of(PARTS_PER_SLICE) {
                 settings.steps.at("parts sliced");
@@ -99,7 +99,7 @@ fn keys_between(
     let poison = Arc::<Poison>::default();
     poison.run("build indexes", &store.dir, || {
         let mut tables =
-            load::lazy_tables(&Arc::new(CheckpointReader::latest(store.clone(), poison.clone())))?;
+            load::open_lazy_tables(&Arc::new(CheckpointReader::latest(store.clone(), poison.clone())))?;
         let nothing = Box::new(ledger::State::new());
         let mut keys = Vec::new();
         store.parts().scan(from, until, |name, _| {

@@ -24,7 +24,7 @@ pub(super) fn reuse_keys(older: &Arc<Store>, store: &Arc<Store>, manifest: &Mani
         return;
     }
     let work = || {
-        if store.keys.link_from(&older.keys)? {
+        if store.keys.link_runs_from(&older.keys)? {
             update_keys(older, store, manifest, steps)?;
         }
         Ok(())
@@ -44,7 +44,7 @@ fn update_keys(
     // Damage in the old state must not stop the node that is about to replace it, so each reader gets its own
     // poison.
     let tables = |store: &Arc<Store>| {
-        load::lazy_tables(&Arc::new(CheckpointReader::latest(store.clone(), Arc::default())))
+        load::open_lazy_tables(&Arc::new(CheckpointReader::latest(store.clone(), Arc::default())))
     };
     let write = |names: Vec<Vec<u8>>| {
         let old = tables(older)?;

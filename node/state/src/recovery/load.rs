@@ -16,7 +16,7 @@ fn empty_ledger(disk: &Arc<CheckpointReader>) -> Box<ledger::State> {
 }
 
 /// Opens only the tables that load lazily. The others stay empty.
-pub(super) fn lazy_tables(disk: &Arc<CheckpointReader>) -> Result<Box<ledger::State>, Fault> {
+pub(super) fn open_lazy_tables(disk: &Arc<CheckpointReader>) -> Result<Box<ledger::State>, Fault> {
     let mut ledger = empty_ledger(disk);
     for &table in ledger::State::TABLES.iter().filter(|table| ledger::State::loads_lazily(**table)) {
         open_table(&mut ledger, disk, table)?;
@@ -28,12 +28,14 @@ pub(super) fn lazy_tables(disk: &Arc<CheckpointReader>) -> Result<Box<ledger::St
 fn open_table(ledger: &mut ledger::State, disk: &CheckpointReader, table: u8) -> Result<(), Fault> {
     let parts = disk.parts();
     let Some((name, location)) = parts.last_part_of(table)? else { return Ok(()) };
-    ledger.open_table(&name, &parts.read(&name, location)?).map_err(|e| undecodable(disk, &name, &e))
+    ledger
+        .open_table(&name, &parts.read(&name, location)?)
+        .map_err(|e| undecodable_part_fault(disk, &name, &e))
 }
 
 /// Loads a ledger with only the parts that must always be in memory. For most tables, that is just the last
 /// part.
-pub(crate) fn lazily(
+pub(crate) fn load_lazily(
     disk: &Arc<CheckpointReader>,
     settings: &StateSettings,
     on_progress: &mut dyn FnMut(),
@@ -41,7 +43,7 @@ pub(crate) fn lazily(
     load_tables(disk, settings, ledger::State::TABLES, on_progress)
 }
 
-/// Like [`lazily`], but without the stored answers to requests, of which there are millions.
+/// Like [`load_lazily`], but without the stored answers to requests, of which there are millions.
 pub(crate) fn load_without_requests(
     disk: &Arc<CheckpointReader>,
     settings: &StateSettings,
@@ -78,7 +80,7 @@ fn load_tables(
     Ok(ledger)
 }
 
-fn undecodable(disk: &CheckpointReader, name: &[u8], error: &DecodeError) -> Fault {
+fn undecodable_part_fault(disk: &CheckpointReader, name: &[u8], error: &DecodeError) -> Fault {
     disk.store.corrupt(format!("part {}: {error}", hex::encode(name)))
 }
 
@@ -90,7 +92,7 @@ fn load_part(
     name: &[u8],
     bytes: &[u8],
 ) -> Result<(), Fault> {
-    ledger.load_part(name, bytes).map_err(|e| undecodable(disk, name, &e))?;
+    ledger.load_part(name, bytes).map_err(|e| undecodable_part_fault(disk, name, &e))?;
     let level = ledger.rule_level();
     if level > ledger::level::LATEST {
         return Err(Fault::Outdated { level });

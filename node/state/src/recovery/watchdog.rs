@@ -25,7 +25,7 @@ const WATCHDOG_INTERVAL: Duration = Duration::from_millis(200);
 /// bytes.
 const BYTES_PER_OPEN_TIMEOUT: u64 = 1 << 30;
 /// The time within which a healthy disk must read and sync all files of a generation.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+const DISK_PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A marker file in a generation: the last attempt to open it got stuck although the disk worked.
 const STUCK: &str = "STUCK";
 
@@ -47,15 +47,15 @@ impl From<Fault> for RecoveryError {
     }
 }
 
-type Opened = Result<Generation, RecoveryError>;
+type OpenResult = Result<Generation, RecoveryError>;
 
 /// Opens a generation, verifies its digests, and builds its indexes if it lacks them. Building them has no
 /// timeout.
-pub(super) fn open(dir: &Path, number: u64, settings: &StateSettings, poison: &Arc<Poison>) -> Opened {
+pub(super) fn open(dir: &Path, number: u64, settings: &StateSettings, poison: &Arc<Poison>) -> OpenResult {
     let folder = generation_dir(dir, number);
     let mark = folder.join(STUCK);
     let generation = loop {
-        let attempt = Attempt::start(&folder, number, settings, poison)?;
+        let attempt = OpenAttempt::start(&folder, number, settings, poison)?;
         let stuck = match attempt.wait(&folder, settings) {
             Ok(opened) => break opened?,
             Err(stuck) => stuck,
@@ -87,30 +87,30 @@ pub(super) fn open(dir: &Path, number: u64, settings: &StateSettings, poison: &A
     if mark.exists() {
         files::remove(&mark).map_err(RecoveryError::Fault)?;
     }
-    Ok(generation.with_keys(settings)?)
+    Ok(generation.open_or_build_keys(settings)?)
 }
 
-/// True if the files of a generation can be read and synced within `PROBE_TIMEOUT`.
+/// True if the files of a generation can be read and synced within `DISK_PROBE_TIMEOUT`.
 fn is_disk_responsive(folder: &Path) -> bool {
     let folder = folder.to_owned();
     let probe = host::start_thread("probe-disk", move || host::probe_files(&folder));
-    probe.is_ok_and(|probe| matches!(probe.recv_timeout(PROBE_TIMEOUT), Ok(Ok(()))))
+    probe.is_ok_and(|probe| matches!(probe.recv_timeout(DISK_PROBE_TIMEOUT), Ok(Ok(()))))
 }
 
 /// A thread that opens a generation.
-struct Attempt {
-    result: Receiver<Opened>,
+struct OpenAttempt {
+    result: Receiver<OpenResult>,
     /// The number of its steps so far.
     progress: Arc<AtomicU64>,
 }
 
-impl Attempt {
+impl OpenAttempt {
     fn start(
         folder: &Path,
         number: u64,
         settings: &StateSettings,
         poison: &Arc<Poison>,
-    ) -> Result<Attempt, RecoveryError> {
+    ) -> Result<OpenAttempt, RecoveryError> {
         let progress = Arc::new(AtomicU64::new(0));
         let work = {
             let folder = folder.to_owned();
@@ -121,11 +121,11 @@ impl Attempt {
         };
         let result = host::start_thread("open-state", work)
             .map_err(|error| RecoveryError::Fault(Fault::io("start thread", folder, error)))?;
-        Ok(Attempt { result, progress })
+        Ok(OpenAttempt { result, progress })
     }
 
     /// Waits for the result, as long as the thread lives and makes progress.
-    fn wait(&self, folder: &Path, settings: &StateSettings) -> Result<Opened, RecvTimeoutError> {
+    fn wait(&self, folder: &Path, settings: &StateSettings) -> Result<OpenResult, RecvTimeoutError> {
         let sled_bytes = files::dir_size(&folder.join("index"));
         let timeout = settings.open_timeout * (1 + (sled_bytes / BYTES_PER_OPEN_TIMEOUT) as u32);
         let mut seen_steps = 0;
@@ -151,7 +151,7 @@ fn open_generation(
     settings: &StateSettings,
     poison: &Arc<Poison>,
     progress: &Arc<AtomicU64>,
-) -> Opened {
+) -> OpenResult {
     let mut on_progress = || {
         progress.fetch_add(1, Ordering::Relaxed);
     };

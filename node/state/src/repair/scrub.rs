@@ -5,7 +5,7 @@
 
 use crate::journal::segment;
 use crate::journal::segment::repair::SegmentScrub;
-use crate::recovery::{self, Current};
+use crate::recovery::{self, CurrentFile};
 use crate::repair::{PartId, RepairRequest, ScrubStep, ScrubTarget};
 use crate::snapshot::{self, Snapshot};
 use crate::store::Store;
@@ -124,7 +124,7 @@ impl State {
     }
 
     /// Takes the targets in which readers have met damage.
-    pub fn take_suspects(&self) -> Vec<ScrubTarget> {
+    pub fn take_suspect_targets(&self) -> Vec<ScrubTarget> {
         std::mem::take(&mut *self.inner.repairs.suspects.lock()).into_iter().collect()
     }
 
@@ -142,7 +142,7 @@ impl State {
     pub fn stop_for_rebuild(&self, target: &ScrubTarget, damage: Fault) {
         let store = self.inner.store.read().clone();
         let result: Result<(), Fault> = match target {
-            ScrubTarget::Keys => files::on_corruption(Err(damage), || store.keys.discard()),
+            ScrubTarget::Keys => files::on_corruption(Err(damage), || store.keys.discard_run_lists()),
             _ => store.mark_on_corruption(Err(damage)),
         };
         _ = self.inner.poison.set_on_error(result);
@@ -301,7 +301,7 @@ impl StateScrub {
             return Ok(());
         }
         inner.poison.check()?;
-        if let Current::Damaged(what) = recovery::read_current(&inner.dir)? {
+        if let CurrentFile::Damaged(what) = recovery::read_current_file(&inner.dir)? {
             recovery::make_current(&inner.dir, writing.store.number)?;
             let damage = Fault::corrupt(inner.dir.join("sm/CURRENT").display(), what, "");
             self.state.record_repair(&damage, "written again");
@@ -310,7 +310,7 @@ impl StateScrub {
             inner.journal.sync(writing.manifest.applied.index())?;
             self.state.record_repair(&damage, "written again");
         }
-        if let Some(damage) = files::damage_of(writing.store.keys.check_list(&writing.manifest))? {
+        if let Some(damage) = files::damage_of(writing.store.keys.check_run_list(&writing.manifest))? {
             writing.store.keys.commit(&writing.manifest)?;
             self.state.record_repair(&damage, "written again");
         }

@@ -7,7 +7,7 @@
 
 use crate::repair::PartId;
 use crate::snapshot::{self, PageList, Snapshot, SnapshotHead};
-use crate::store::parts::{END_NAME, Page, PartWriter, Parts, Trailers, verify_part};
+use crate::store::parts::{Page, PartWriter, Parts, TRAILER_NAME, Trailers, verify_part};
 use crate::{State, Steps, files};
 use host::fault::Fault;
 use ledger::digest::Digest;
@@ -99,7 +99,7 @@ impl State {
 
 impl IncomingSnapshot {
     /// Begins or resumes receiving a snapshot in a data directory whose state cannot be opened.
-    pub fn without_state(
+    pub fn open_without_state(
         dir: &Path,
         list: &Path,
         cluster: Option<[u8; 16]>,
@@ -163,19 +163,19 @@ impl IncomingSnapshot {
     }
 
     /// The number of pages that have been compared with this node's parts.
-    pub fn compared_pages(&self) -> u64 {
+    pub fn compared_page_count(&self) -> u64 {
         self.compared_pages as u64
     }
 
-    /// The first part name of a page, or `END_NAME` after the last page.
-    fn first_name(&self, page: usize) -> &[u8] {
-        self.pages.get(page).map_or(END_NAME, |page| &page.first_name)
+    /// The first part name of a page, or `TRAILER_NAME` after the last page.
+    fn first_part_name(&self, page: usize) -> &[u8] {
+        self.pages.get(page).map_or(TRAILER_NAME, |page| &page.first_name)
     }
 
     /// True if the local parts in the range of a page have the same sum of digests as the sender's.
     fn has_page(&self, page: usize) -> Result<bool, Fault> {
-        let from = self.first_name(page);
-        let until = self.first_name(page + 1);
+        let from = self.first_part_name(page);
+        let until = self.first_part_name(page + 1);
         let add = |sum: Digest, (_, digest): PartId| sum.plus(digest);
         let sum = match self.parts.page_digest(from, until) {
             Some(sum) => sum,
@@ -186,7 +186,7 @@ impl IncomingSnapshot {
 
     /// Skips the pages that this node has. Returns the range of names in the next pages that differ, or none
     /// at the end.
-    pub fn next_range(&mut self) -> Result<Option<Range<Vec<u8>>>, Fault> {
+    pub fn next_differing_range(&mut self) -> Result<Option<Range<Vec<u8>>>, Fault> {
         self.reset_on_corruption(IncomingSnapshot::compare_next_pages)
     }
 
@@ -203,12 +203,12 @@ impl IncomingSnapshot {
         if self.compared_pages == first {
             return Ok(None);
         }
-        Ok(Some(self.first_name(first).to_vec()..self.first_name(self.compared_pages).to_vec()))
+        Ok(Some(self.first_part_name(first).to_vec()..self.first_part_name(self.compared_pages).to_vec()))
     }
 
     /// Compares the sender's parts in a range with the local ones. Removes the local parts that the sender
     /// does not have, and returns the parts that must be received.
-    pub fn missing_parts(
+    pub fn prune_and_list_missing(
         &mut self,
         from: &[u8],
         until: &[u8],
@@ -237,7 +237,7 @@ impl IncomingSnapshot {
                     missing.push((name, digest));
                     continue;
                 }
-                incoming.writer()?.write_stored(&name, &stored, digest, index)?;
+                incoming.writer()?.write_stored_part(&name, &stored, digest, index)?;
                 incoming.received_bytes += stored.len() as u64;
             }
             let should_persist = |writer: &PartWriter| {
@@ -252,7 +252,7 @@ impl IncomingSnapshot {
 
     fn writer(&mut self) -> Result<&mut PartWriter, Fault> {
         if self.writer.is_none() {
-            self.writer = Some(PartWriter::create(self.parts.clone(), self.parts.newest_file() + 1)?);
+            self.writer = Some(PartWriter::create(self.parts.clone(), self.parts.newest_file_number() + 1)?);
         }
         Ok(self.writer.as_mut().expect("the writer was created above"))
     }

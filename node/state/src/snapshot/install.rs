@@ -4,7 +4,7 @@
 //! The snapshot becomes a new generation of the store. The install takes effect at the moment when `CURRENT`
 //! names that generation.
 
-use crate::inner::{CheckpointState, Inner, Memory};
+use crate::inner::{CheckpointState, Inner, MemoryState};
 use crate::recovery::{self, Generation};
 use crate::snapshot::{self, Snapshot};
 use crate::{State, files};
@@ -31,7 +31,7 @@ impl State {
         } else {
             snapshot::verify(path, inner.cluster())?
         };
-        inner.check_newer(&received)?;
+        inner.check_not_older(&received)?;
         inner.poison.run("install snapshot", &inner.dir, || inner.install_verified(path, &mut writing))
     }
 
@@ -78,7 +78,7 @@ fn is_received_file(path: &Path) -> bool {
 
 impl Inner {
     /// Refuses a snapshot that is older than the state. At the same index, the digests must be the same.
-    fn check_newer(&self, snapshot: &Snapshot) -> Result<(), Fault> {
+    fn check_not_older(&self, snapshot: &Snapshot) -> Result<(), Fault> {
         let ours = self.memory.read().applied.clone();
         let index = snapshot.applied.index();
         let theirs = snapshot.applied.digest;
@@ -114,7 +114,7 @@ impl Inner {
         steps.at("install snapshot kept");
 
         // If the node stops here, its next start finds that snapshot and resumes building the index keys.
-        let Generation { store, manifest, ledger } = generation.with_keys(&self.settings)?;
+        let Generation { store, manifest, ledger } = generation.open_or_build_keys(&self.settings)?;
         store.enable_peer_repair(&self.repairs);
 
         // Switch to the new generation, first on disk and then in memory.
@@ -122,7 +122,7 @@ impl Inner {
         steps.at("install current");
         self.journal.mark_missing(applied.index())?;
         let mut memory = self.memory.write();
-        *memory = Memory { ledger, applied: applied.clone() };
+        *memory = MemoryState { ledger, applied: applied.clone() };
         self.rule_level.store(memory.ledger.rule_level(), Ordering::Release);
         self.applied.lock().clone_from(&applied);
         drop(memory);

@@ -2,7 +2,7 @@
 
 use crate::files::container::BlockReader;
 
-use crate::store::parts::{END_NAME, PartLocation, PartVisitor, Parts, decompress_part};
+use crate::store::parts::{PartLocation, PartVisitor, Parts, TRAILER_NAME, decompress_part};
 use host::fault::Fault;
 use ledger::digest::Digest;
 use std::collections::VecDeque;
@@ -44,12 +44,12 @@ impl PartSource {
         match self {
             PartSource::File(reader) => visit_records(reader, visit),
             PartSource::Pages(parts) => parts.for_each(visit),
-            PartSource::Patched { parts, fallbacks } => parts.scan(&[], END_NAME, |name, row| {
+            PartSource::Patched { parts, fallbacks } => parts.scan(&[], TRAILER_NAME, |name, row| {
                 visit(name, &read_with_fallbacks(parts, fallbacks, name, row.location)?)
             }),
             PartSource::Changes { changes, base, digest } => {
                 let mut merger =
-                    ChangeMerger { changes, buffered: VecDeque::new(), sum: Digest::default(), visit };
+                    DifferentialMerger { changes, buffered: VecDeque::new(), sum: Digest::default(), visit };
                 base.for_each(&mut |name, bytes| merger.visit_up_to(Some((name, bytes))))?;
                 merger.visit_up_to(None)?;
                 if merger.sum != *digest {
@@ -97,23 +97,23 @@ fn visit_records(reader: &mut BlockReader, visit: PartVisitor<'_>) -> Result<(),
 }
 
 /// A record of a differential backup.
-struct Change {
+struct DifferentialRecord {
     name: Vec<u8>,
     /// None if the part is the same as in the base.
     bytes: Option<Vec<u8>>,
 }
 
 /// Merges a differential backup with the parts of its base. Both are sorted by name.
-struct ChangeMerger<'a, 'b> {
+struct DifferentialMerger<'a, 'b> {
     changes: &'a mut BlockReader,
     /// The records that were read, but not visited yet.
-    buffered: VecDeque<Change>,
+    buffered: VecDeque<DifferentialRecord>,
     /// The sum of the digests of the visited parts.
     sum: Digest,
     visit: PartVisitor<'b>,
 }
 
-impl ChangeMerger<'_, '_> {
+impl DifferentialMerger<'_, '_> {
     /// Visits all parts up to and including `old`, the name and bytes of a part of the base. If `old` is
     /// none, visits all remaining parts.
     fn visit_up_to(&mut self, old: Option<(&[u8], &[u8])>) -> Result<(), Fault> {
@@ -121,13 +121,17 @@ impl ChangeMerger<'_, '_> {
             while self.buffered.is_empty() {
                 let Some(block) = self.changes.next_block()? else { return Ok(()) };
                 for (name, bytes) in block.records() {
-                    self.buffered.push_back(Change { name: name.to_vec(), bytes: bytes.map(<[u8]>::to_vec) });
+                    self.buffered.push_back(DifferentialRecord {
+                        name: name.to_vec(),
+                        bytes: bytes.map(<[u8]>::to_vec),
+                    });
                 }
             }
             if old.is_some_and(|(name, _)| name < &self.buffered[0].name[..]) {
                 return Ok(());
             }
-            let Change { name, bytes: new } = self.buffered.pop_front().expect("the buffer is not empty");
+            let DifferentialRecord { name, bytes: new } =
+                self.buffered.pop_front().expect("the buffer is not empty");
             let unchanged = old.filter(|(old, _)| *old == name).map(|(_, bytes)| bytes);
             // If the old part is missing, the digests do not add up.
             if let Some(bytes) = new.as_deref().or(unchanged) {

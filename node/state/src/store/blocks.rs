@@ -20,18 +20,18 @@ const OVERHEAD_BYTES: usize = 160;
 pub(crate) struct BlockCache {
     generation: u64,
     max_bytes: usize,
-    cached: Mutex<Cached>,
+    cached: Mutex<CacheContent>,
     metrics: ReadMetrics,
 }
 
-struct Cached {
+struct CacheContent {
     blocks: LruCache<BlockId, Block>,
     bytes: usize,
 }
 
 impl BlockCache {
     pub(crate) fn new(generation: u64, max_bytes: usize, metrics: ReadMetrics) -> BlockCache {
-        let cached = Mutex::new(Cached { blocks: LruCache::unbounded(), bytes: 0 });
+        let cached = Mutex::new(CacheContent { blocks: LruCache::unbounded(), bytes: 0 });
         BlockCache { generation, max_bytes, cached, metrics }
     }
 
@@ -51,15 +51,15 @@ impl BlockCache {
 /// A reader's access to blocks: the cache, the blocks already fetched for its query, and what to do on a
 /// miss.
 #[derive(Clone)]
-pub(crate) struct Blocks {
+pub(crate) struct BlockAccess {
     pub(super) cache: Option<Arc<BlockCache>>,
     pub(super) held: Option<PinnedBlocks>,
     pub(super) on_miss: OnMiss,
 }
 
-impl Blocks {
+impl BlockAccess {
     /// For scans, and for checks of the files themselves.
-    pub(crate) const UNCACHED: Blocks = Blocks { cache: None, held: None, on_miss: OnMiss::Wait };
+    pub(crate) const UNCACHED: BlockAccess = BlockAccess { cache: None, held: None, on_miss: OnMiss::Wait };
 
     /// The block at an offset of a file. On a cache miss, `read` reads and verifies it, but a reader that
     /// must not wait gets an error instead.

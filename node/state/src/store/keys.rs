@@ -28,13 +28,13 @@ mod tests;
 
 use crate::Steps;
 use crate::files::{self, on_corruption, strip_checksum, with_checksum};
-use crate::store::blocks::Blocks;
+use crate::store::blocks::BlockAccess;
 use crate::store::manifest::Manifest;
 use host::fault::Fault;
 use ledger::codec;
 use ledger::state::{HASH_PREFIX_LEN, KeyChange, StoredKey};
 use parking_lot::{Mutex, RwLock};
-use run::{Cursor, MAX_KEY, MIN_KEY, Run, RunWriter, sort_key};
+use run::{Cursor, MAX_KEY, MIN_KEY, Run, RunWriter, key_as_integers};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -115,7 +115,7 @@ impl KeyStore {
     /// Opens or creates the folder. There are no keys until [`KeyStore::load`] finds them.
     pub(crate) fn open(dir: &Path) -> Result<KeyStore, Fault> {
         files::make_dir(dir)?;
-        let numbers = files::list(dir)?.into_iter().filter_map(|(name, _)| number_of(&name, ".keys"));
+        let numbers = files::list(dir)?.into_iter().filter_map(|(name, _)| file_number_of(&name, ".keys"));
         let next_run = AtomicU64::new(numbers.max().unwrap_or(0) + 1);
         let runs = RwLock::default();
         let is_complete = AtomicBool::new(false);
@@ -144,9 +144,9 @@ impl KeyStore {
                 *self.runs.write() = Runs::default();
                 self.merges.lock().clear();
                 // A missing list is normal on a new or upgraded node, so no reason is logged then.
-                let reason = self.list_path(checkpoint).exists().then(|| reason.to_string());
+                let reason = self.run_list_path(checkpoint).exists().then(|| reason.to_string());
                 tracing::info!(checkpoint, why = reason, "the indexes are built from the records");
-                self.discard()?;
+                self.discard_run_lists()?;
                 Ok(false)
             }
         }
@@ -155,18 +155,18 @@ impl KeyStore {
     /// Opens the runs in the list of a checkpoint, and verifies that they belong to it.
     fn open_runs(&self, manifest: &Manifest) -> Result<Runs, Fault> {
         let open = |number: u64| Run::open(&self.run_path(number), number).map(Arc::new);
-        let runs: Result<Vec<_>, Fault> = self.read_list(manifest.file)?.into_iter().map(open).collect();
+        let runs: Result<Vec<_>, Fault> = self.read_run_list(manifest.file)?.into_iter().map(open).collect();
         let runs = Runs(Arc::new(runs?));
         if files::read(&self.owner_path(manifest.file))? != Some(runs.encode_owner(manifest)) {
             let problem = "these are not the keys of the checkpoint";
-            return Err(run::corrupt(&self.list_path(manifest.file), 0, problem));
+            return Err(run::corrupt(&self.run_list_path(manifest.file), 0, problem));
         }
         Ok(runs)
     }
 
     /// Verifies the run list and the `.owner` file of the last checkpoint.
-    pub(crate) fn check_list(&self, manifest: &Manifest) -> Result<(), Fault> {
-        let listed = self.read_list(manifest.file)?;
+    pub(crate) fn check_run_list(&self, manifest: &Manifest) -> Result<(), Fault> {
+        let listed = self.read_run_list(manifest.file)?;
         let runs = self.runs();
         let path = self.owner_path(manifest.file);
         let is_owned = files::read(&path)? == Some(runs.encode_owner(manifest));
@@ -178,7 +178,7 @@ impl KeyStore {
 
     /// Starts from hard links to the runs of an older generation. Returns false if that generation's keys are
     /// incomplete.
-    pub(crate) fn link_from(&self, older: &KeyStore) -> Result<bool, Fault> {
+    pub(crate) fn link_runs_from(&self, older: &KeyStore) -> Result<bool, Fault> {
         if !older.is_complete.load(Ordering::Acquire) {
             return Ok(false);
         }
@@ -195,10 +195,10 @@ impl KeyStore {
     }
 
     /// Removes all run lists, so that the next start rebuilds the keys.
-    pub(crate) fn discard(&self) -> Result<(), Fault> {
+    pub(crate) fn discard_run_lists(&self) -> Result<(), Fault> {
         self.is_complete.store(false, Ordering::Release);
         for (name, path) in files::list(&self.dir)? {
-            if number_of(&name, ".runs").is_some() {
+            if file_number_of(&name, ".runs").is_some() {
                 files::remove(&path)?;
             }
         }
@@ -208,7 +208,7 @@ impl KeyStore {
     /// Adds and removes keys. They are durable, but belong to no checkpoint yet. If a merge meets damage, the
     /// next start builds the keys again.
     pub(crate) fn write_changes(&self, changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
-        on_corruption(self.write_and_merge(changes, steps), || self.discard())
+        on_corruption(self.write_and_merge(changes, steps), || self.discard_run_lists())
     }
 
     fn write_and_merge(&self, mut changes: Vec<KeyChange>, steps: &Steps) -> Result<(), Fault> {
@@ -265,7 +265,7 @@ impl KeyStore {
         }
 
         let inputs = &runs[first..];
-        let keys = MergeIterator::new(inputs, &MIN_KEY, &MAX_KEY, &Blocks::UNCACHED)?;
+        let keys = MergeIterator::new(inputs, &MIN_KEY, &MAX_KEY, &BlockAccess::UNCACHED)?;
         let (number, writer) = self.begin_run(inputs.iter().map(|run| run.hashes as usize).sum())?;
         Ok(Some(Merge {
             first_run: runs[first].number,
@@ -309,18 +309,18 @@ impl KeyStore {
         let mut live_runs: Vec<u64> = runs.0.iter().map(|run| run.number).collect();
         // This also makes the names of the runs durable.
         files::replace(&self.owner_path(checkpoint), &runs.encode_owner(manifest))?;
-        files::replace(&self.list_path(checkpoint), &with_checksum(codec::encode(&live_runs)))?;
+        files::replace(&self.run_list_path(checkpoint), &with_checksum(codec::encode(&live_runs)))?;
         // The outputs of unfinished merges stay, too.
         live_runs.extend(self.merges.lock().iter().map(|merge| merge.number));
         let found = files::list(&self.dir)?;
-        let lists = found.iter().filter_map(|(name, _)| number_of(name, ".runs"));
+        let lists = found.iter().filter_map(|(name, _)| file_number_of(name, ".runs"));
         let previous = lists.filter(|number| *number < checkpoint).max();
         if let Some(previous) = previous {
-            live_runs.extend(self.read_list(previous).unwrap_or_default());
+            live_runs.extend(self.read_run_list(previous).unwrap_or_default());
         }
         for (name, path) in &found {
-            let list = number_of(name, ".runs").or_else(|| number_of(name, ".owner"));
-            let is_old = match (list, number_of(name, ".keys")) {
+            let list = file_number_of(name, ".runs").or_else(|| file_number_of(name, ".owner"));
+            let is_old = match (list, file_number_of(name, ".keys")) {
                 (Some(list), _) => list != checkpoint && Some(list) != previous,
                 (_, Some(run)) => !live_runs.contains(&run),
                 _ => true,
@@ -332,8 +332,8 @@ impl KeyStore {
         Ok(())
     }
 
-    fn read_list(&self, checkpoint: u64) -> Result<Vec<u64>, Fault> {
-        let path = self.list_path(checkpoint);
+    fn read_run_list(&self, checkpoint: u64) -> Result<Vec<u64>, Fault> {
+        let path = self.run_list_path(checkpoint);
         let damaged = |what: &str| run::corrupt(&path, 0, what);
         let bytes = files::read(&path)?.ok_or_else(|| damaged("it does not exist"))?;
         codec::decode(strip_checksum(&bytes).map_err(damaged)?).map_err(|error| damaged(&error.to_string()))
@@ -343,12 +343,12 @@ impl KeyStore {
         self.dir.join(format!("{number:010}.keys"))
     }
 
-    fn list_path(&self, checkpoint: u64) -> PathBuf {
+    fn run_list_path(&self, checkpoint: u64) -> PathBuf {
         self.dir.join(format!("{checkpoint:010}.runs"))
     }
 
     fn owner_path(&self, checkpoint: u64) -> PathBuf {
-        self.list_path(checkpoint).with_extension("owner")
+        self.run_list_path(checkpoint).with_extension("owner")
     }
 }
 
@@ -360,7 +360,7 @@ impl Runs {
             manifest.applied.index(),
             manifest.digest,
             runs,
-            ledger::State::INDEXES as u64,
+            ledger::State::INDEX_COUNT as u64,
         )))
     }
 
@@ -390,7 +390,7 @@ impl Runs {
         from: &StoredKey,
         until: &StoredKey,
         limit: usize,
-        blocks: &Blocks,
+        blocks: &BlockAccess,
     ) -> Result<Vec<StoredKey>, Fault> {
         let mut overlapping = Vec::new();
         for run in self.0.iter() {
@@ -415,7 +415,7 @@ impl Runs {
     pub(crate) fn keys_with_same_hash(
         &self,
         hash: &StoredKey,
-        blocks: &Blocks,
+        blocks: &BlockAccess,
     ) -> Result<Vec<StoredKey>, Fault> {
         let found: Vec<Arc<Run>> = self.0.iter().filter(|run| run.may_contain(hash)).cloned().collect();
         if found.is_empty() {
@@ -434,7 +434,7 @@ fn position_of(runs: &[Arc<Run>], number: u64) -> usize {
 }
 
 /// The number in the name of a file with this suffix.
-fn number_of(name: &str, suffix: &str) -> Option<u64> {
+fn file_number_of(name: &str, suffix: &str) -> Option<u64> {
     name.strip_suffix(suffix)?.parse().ok()
 }
 
@@ -450,7 +450,7 @@ impl MergeIterator {
         runs: &[Arc<Run>],
         from: &StoredKey,
         until: &StoredKey,
-        blocks: &Blocks,
+        blocks: &BlockAccess,
     ) -> Result<MergeIterator, Fault> {
         let cursors = runs.iter().map(|run| Cursor::new(run, from, blocks)).collect::<Result<_, _>>()?;
         Ok(MergeIterator { cursors, until: *until })
@@ -458,15 +458,15 @@ impl MergeIterator {
 
     fn next_change(&mut self) -> Result<Option<KeyChange>, Fault> {
         let next_keys = self.cursors.iter().filter_map(|cursor| cursor.next.as_ref());
-        let key = match next_keys.map(|(key, _)| sort_key(key)).min() {
-            Some(smallest) if smallest < sort_key(&self.until) => smallest,
+        let key = match next_keys.map(|(key, _)| key_as_integers(key)).min() {
+            Some(smallest) if smallest < key_as_integers(&self.until) => smallest,
             _ => return Ok(None),
         };
 
         // All runs with this key advance, and the newest one wins.
         let mut newest = None;
         for cursor in &mut self.cursors {
-            if let Some(change) = cursor.next.filter(|(found, _)| sort_key(found) == key) {
+            if let Some(change) = cursor.next.filter(|(found, _)| key_as_integers(found) == key) {
                 newest = Some(change);
                 cursor.advance()?;
             }

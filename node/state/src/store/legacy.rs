@@ -7,7 +7,7 @@ use super::{
 };
 use crate::Steps;
 use crate::files::container::{BlockReader, Layout};
-use crate::store::parts::{self, END_NAME, PartLocation, Parts, Row, RowChange, decompress_part};
+use crate::store::parts::{self, PartLocation, Parts, Row, RowChange, TRAILER_NAME, decompress_part};
 use host::fault::Fault;
 use ledger::codec;
 use ledger::digest::Digest;
@@ -16,7 +16,7 @@ impl Store {
     /// Enters the pages of the last checkpoint into sled. After a crash, it begins again.
     pub(super) fn migrate_legacy_rows(&self, steps: &Steps) -> Result<(), Fault> {
         loop {
-            let manifest: Option<Manifest> = self.read_checked_row(END_NAME, "manifest")?;
+            let manifest: Option<Manifest> = self.read_checked_row(TRAILER_NAME, "manifest")?;
             let manifest = manifest.ok_or_else(|| self.corrupt("it has no manifest".into()))?;
             if !self.path("parts", manifest.file + 1).exists() {
                 return self.pages_from_rows(manifest, steps);
@@ -37,7 +37,7 @@ impl Store {
         let mut manifest = None;
         while let Some(block) = reader.next_block()? {
             for (name, stored) in block.records() {
-                if name == END_NAME {
+                if name == TRAILER_NAME {
                     manifest = stored.map(<[u8]>::to_vec);
                     continue;
                 }
@@ -51,14 +51,14 @@ impl Store {
                 rows.push((name.to_vec(), location.map(|location| codec::encode(&location))));
             }
         }
-        self.commit(rows.into_iter(), (END_NAME.to_vec(), manifest), steps)
+        self.commit(rows.into_iter(), (TRAILER_NAME.to_vec(), manifest), steps)
     }
 
     /// Builds the pages from the legacy rows, and enters them into sled.
     fn pages_from_rows(&self, manifest: Manifest, steps: &Steps) -> Result<(), Fault> {
         let mut rows: Vec<RowChange> = Vec::new();
         let mut sum = Digest::default();
-        self.index.scan(&[], END_NAME, &mut |name, row| {
+        self.index.scan(&[], TRAILER_NAME, &mut |name, row| {
             steps.at("row read");
             let location: PartLocation = self.decode(row, "a row of its index")?;
             sum = sum.plus(location.digest);
@@ -73,7 +73,8 @@ impl Store {
         self.index.write_batch(vec![(HEAD_KEY.to_vec(), None)])?;
         self.index.sync()?;
         self.remove_rows(PAGE_KEYS_START, PAGE_KEYS_END)?;
-        let parts = Parts::empty(&self.dir, REBUILD_HINT).with_rows(manifest.file, &rows, steps)?;
+        let parts =
+            Parts::empty(&self.dir, REBUILD_HINT).write_pages_for_rows(manifest.file, &rows, steps)?;
         let head = StoreHead { manifest, summary: parts.summary(), is_pages_only: true };
         self.commit(parts.pages().iter().map(page_row), head.row(), steps)
     }

@@ -28,7 +28,7 @@ pub(crate) use writer::{PartWriter, RowChange, Trailers, decompress_part};
 use crate::files::sync_tree;
 use crate::repair::Repairs;
 use crate::store::block_id::{Block, BlockKind};
-use crate::store::blocks::Blocks;
+use crate::store::blocks::BlockAccess;
 use file_set::{FileSet, LiveBytes};
 use host::fault::Fault;
 use ledger::digest::Digest;
@@ -43,7 +43,7 @@ pub(crate) const PARTS_MAGIC: &[u8; 8] = b"GJPART01";
 pub(crate) const PAGES_MAGIC: &[u8; 8] = b"GJPAGE01";
 /// The key of the trailer, the last record in a file of parts or pages. It sorts after the names of all
 /// parts.
-pub(crate) const END_NAME: &[u8] = &[0xff];
+pub(crate) const TRAILER_NAME: &[u8] = &[0xff];
 
 /// Receives the name and the bytes of a part.
 pub(crate) type PartVisitor<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> Result<(), Fault>;
@@ -121,10 +121,10 @@ impl Parts {
             return Err(Fault::corrupt(dir.display(), "its parts do not have its digest", hint));
         }
         for live in &summary.live {
-            parts.files.add_live(live.file, live.bytes);
+            parts.files.add_live_bytes(live.file, live.bytes);
         }
         for page in &parts.pages {
-            parts.page_files.add_live(page.file, page.length.into());
+            parts.page_files.add_live_bytes(page.file, page.length.into());
         }
         parts.files.open(hint)?;
         parts.page_files.open(hint)?;
@@ -144,18 +144,23 @@ impl Parts {
         Summary {
             digest: self.digest(),
             tracked_since: self.tracked_since,
-            live: self.files.live().collect(),
+            live: self.files.live_bytes_per_file().collect(),
         }
     }
 
     /// The size of all parts on disk.
     pub(crate) fn bytes(&self) -> u64 {
-        self.files.live().map(|live| live.bytes).sum()
+        self.files.live_bytes_per_file().map(|live| live.bytes).sum()
     }
 
     /// The highest number that a file has.
-    pub(crate) fn newest_file(&self) -> u64 {
-        self.files.live().chain(self.page_files.live()).map(|live| live.file).max().unwrap_or(0)
+    pub(crate) fn newest_file_number(&self) -> u64 {
+        self.files
+            .live_bytes_per_file()
+            .chain(self.page_files.live_bytes_per_file())
+            .map(|live| live.file)
+            .max()
+            .unwrap_or(0)
     }
 
     /// Treats every part as if it had changed at this log index or later.
@@ -178,19 +183,19 @@ impl Parts {
     }
 
     /// The number of the page to which a name belongs.
-    fn page_of(&self, name: &[u8]) -> usize {
+    fn page_number_of(&self, name: &[u8]) -> usize {
         self.pages.partition_point(|page| &page.first_name[..] <= name).saturating_sub(1)
     }
 
     /// The first name after the page with this number.
-    fn page_end(&self, number: usize) -> &[u8] {
-        self.pages.get(number + 1).map_or(END_NAME, |next| &next.first_name)
+    fn page_end_name(&self, number: usize) -> &[u8] {
+        self.pages.get(number + 1).map_or(TRAILER_NAME, |next| &next.first_name)
     }
 
     /// Reads and verifies a page.
     fn read_page(&self, page: &Page) -> Result<Vec<u8>, Fault> {
         let bytes = self.page_files.read(page.file, page.offset, page.length, self.hint)?;
-        if !page.matches(&bytes) {
+        if !page.checksum_matches(&bytes) {
             return Err(self.page_files.damaged(
                 page.file,
                 page.offset,
@@ -201,23 +206,23 @@ impl Parts {
         Ok(bytes)
     }
 
-    fn read_page_cached(&self, page: &Page, blocks: &Blocks) -> Result<Block, Fault> {
+    fn read_page_cached(&self, page: &Page, blocks: &BlockAccess) -> Result<Block, Fault> {
         blocks.get(BlockKind::Page, page.file, page.offset, || self.read_page(page))
     }
 
     /// Visits the rows with `from <= name < until` in order, until `visit` breaks.
     pub(crate) fn scan_while(&self, from: &[u8], until: &[u8], visit: RowVisitor<'_>) -> Result<(), Fault> {
-        self.scan_in(from, until, &Blocks::UNCACHED, visit)
+        self.scan_cached(from, until, &BlockAccess::UNCACHED, visit)
     }
 
-    fn scan_in(
+    fn scan_cached(
         &self,
         from: &[u8],
         until: &[u8],
-        blocks: &Blocks,
+        blocks: &BlockAccess,
         visit: RowVisitor<'_>,
     ) -> Result<(), Fault> {
-        let pages = self.pages.iter().skip(self.page_of(from));
+        let pages = self.pages.iter().skip(self.page_number_of(from));
         for page in pages.take_while(|page| &page.first_name[..] < until) {
             let bytes = self.read_page_cached(page, blocks)?;
             for (name, row) in page::rows(&bytes).skip_while(|(name, _)| *name < from) {
@@ -241,18 +246,18 @@ impl Parts {
 
     /// The names and digests of the first `limit` parts in a range.
     pub fn names(&self, from: &[u8], until: &[u8], limit: usize) -> Result<Vec<(Vec<u8>, Digest)>, Fault> {
-        self.names_in(from, until, limit, &Blocks::UNCACHED)
+        self.names_and_digests_cached(from, until, limit, &BlockAccess::UNCACHED)
     }
 
-    pub(super) fn names_in(
+    pub(super) fn names_and_digests_cached(
         &self,
         from: &[u8],
         until: &[u8],
         limit: usize,
-        blocks: &Blocks,
+        blocks: &BlockAccess,
     ) -> Result<Vec<(Vec<u8>, Digest)>, Fault> {
         let mut names = Vec::new();
-        self.scan_in(from, until, blocks, &mut |name, row| {
+        self.scan_cached(from, until, blocks, &mut |name, row| {
             names.push((name.to_vec(), row.location.digest));
             Ok(if names.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
         })?;
@@ -266,7 +271,7 @@ impl Parts {
         mut visit: impl FnMut(&[u8]) -> Result<(), Fault>,
     ) -> Result<(), Fault> {
         for (number, page) in self.pages.iter().enumerate() {
-            let until = self.page_end(number);
+            let until = self.page_end_name(number);
             if older.page_digest(&page.first_name, until) == Some(page.digest) {
                 continue;
             }
@@ -284,18 +289,18 @@ impl Parts {
     /// The sum of the digests in a range of names, if a page covers exactly this range. This needs no disk
     /// read.
     pub(crate) fn page_digest(&self, from: &[u8], until: &[u8]) -> Option<Digest> {
-        let number = self.page_of(from);
+        let number = self.page_number_of(from);
         let page = self.pages.get(number)?;
-        if page.first_name == from && self.page_end(number) == until { Some(page.digest) } else { None }
+        if page.first_name == from && self.page_end_name(number) == until { Some(page.digest) } else { None }
     }
 
     /// The location of a part.
     pub(crate) fn locate(&self, name: &[u8]) -> Result<Option<PartLocation>, Fault> {
-        self.locate_in(name, &Blocks::UNCACHED)
+        self.locate_cached(name, &BlockAccess::UNCACHED)
     }
 
-    fn locate_in(&self, name: &[u8], blocks: &Blocks) -> Result<Option<PartLocation>, Fault> {
-        let Some(page) = self.pages.get(self.page_of(name)) else { return Ok(None) };
+    fn locate_cached(&self, name: &[u8], blocks: &BlockAccess) -> Result<Option<PartLocation>, Fault> {
+        let Some(page) = self.pages.get(self.page_number_of(name)) else { return Ok(None) };
         let bytes = self.read_page_cached(page, blocks)?;
         let found = page::rows(&bytes).find(|(other, _)| *other == name);
         Ok(found.map(|(_, row)| Row::from(row).location))
@@ -351,24 +356,24 @@ impl Parts {
     }
 
     /// The bytes of the part with this name, if there is one.
-    pub(super) fn find_in(
+    pub(super) fn find_cached(
         &self,
         name: &[u8],
         kind: BlockKind,
-        blocks: &Blocks,
+        blocks: &BlockAccess,
     ) -> Result<Option<Vec<u8>>, Fault> {
-        let Some(location) = self.locate_in(name, blocks)? else { return Ok(None) };
+        let Some(location) = self.locate_cached(name, blocks)? else { return Ok(None) };
         let part = blocks.get(kind, location.file, location.offset, || self.read(name, location))?;
         Ok(Some(Arc::unwrap_or_clone(part)))
     }
 
-    pub(super) fn gone(&self, name: &[u8]) -> Fault {
+    pub(super) fn missing_part_fault(&self, name: &[u8]) -> Fault {
         Fault::corrupt(self.dir.display(), format!("part {} is gone", hex::encode(name)), self.hint)
     }
 
     /// Passes all parts to `visit`, in the order of their names.
     pub(crate) fn for_each(&self, visit: PartVisitor<'_>) -> Result<(), Fault> {
-        self.scan(&[], END_NAME, |name, row| visit(name, &self.read(name, row.location)?))
+        self.scan(&[], TRAILER_NAME, |name, row| visit(name, &self.read(name, row.location)?))
     }
 
     /// Hard-links all files into another folder, and makes this durable. Returns the parts as they are there.

@@ -6,7 +6,7 @@ use crate::miss::{Fetch, Miss, OnMiss};
 use crate::poison::{Poison, catch_panic};
 use crate::store::Store;
 use crate::store::block_id::BlockKind;
-use crate::store::blocks::{BlockCache, Blocks};
+use crate::store::blocks::{BlockAccess, BlockCache};
 use crate::store::keys::Runs;
 use crate::store::parallel::read_in_parallel;
 use crate::store::parts::Parts;
@@ -68,7 +68,7 @@ impl CheckpointReader {
     fn read_from_parts<A: Clone + Send + Sync + 'static, B: Send + 'static>(
         &self,
         requests: &[A],
-        read: fn(&Parts, &A, &Blocks) -> Result<B, Fault>,
+        read: fn(&Parts, &A, &BlockAccess) -> Result<B, Fault>,
     ) -> Vec<B> {
         let store = self.store.clone();
         let parts = self.parts();
@@ -81,12 +81,12 @@ impl CheckpointReader {
     fn read_keys<A: Clone + Send + Sync + 'static>(
         &self,
         requests: &[A],
-        read: fn(&Runs, &A, &Blocks) -> Result<Vec<StoredKey>, Fault>,
+        read: fn(&Runs, &A, &BlockAccess) -> Result<Vec<StoredKey>, Fault>,
     ) -> Vec<Vec<StoredKey>> {
         let store = self.store.clone();
         let runs = self.runs();
         self.read_all(requests, move |request, blocks| {
-            on_corruption(read(&runs, request, blocks), || store.keys.discard())
+            on_corruption(read(&runs, request, blocks), || store.keys.discard_run_lists())
         })
     }
 
@@ -95,10 +95,10 @@ impl CheckpointReader {
     fn read_all<A: Clone + Send + Sync + 'static, B: Send + 'static>(
         &self,
         requests: &[A],
-        read: impl Fn(&A, &Blocks) -> Result<B, Fault> + Clone + Send + Sync + 'static,
+        read: impl Fn(&A, &BlockAccess) -> Result<B, Fault> + Clone + Send + Sync + 'static,
     ) -> Vec<B> {
         let (on_miss, held) = if self.cache.is_some() { OnMiss::current() } else { (OnMiss::Wait, None) };
-        let in_memory = Blocks { cache: self.cache.clone(), held, on_miss: OnMiss::Unwind };
+        let in_memory = BlockAccess { cache: self.cache.clone(), held, on_miss: OnMiss::Unwind };
         // Errors can be ignored here, because a real fault recurs when the request is read from disk.
         let look_up = |request| self.cache.as_ref().and_then(|_| read(request, &in_memory).ok());
         let found: Vec<Option<B>> = requests.iter().map(look_up).collect();
@@ -107,15 +107,15 @@ impl CheckpointReader {
 
         if on_miss == OnMiss::Unwind && !missing.is_empty() {
             self.unwrap_or_unwind(self.poison.check());
-            let blocks = Blocks { on_miss: OnMiss::Wait, ..in_memory };
+            let blocks = BlockAccess { on_miss: OnMiss::Wait, ..in_memory };
             let fetch = |request: A| {
                 let (read, blocks) = (read.clone(), blocks.clone());
-                self.later(move || read(&request, &blocks).map(drop))
+                self.deferred_fetch(move || read(&request, &blocks).map(drop))
             };
             Miss(missing.into_iter().map(fetch).collect()).unwind();
         }
 
-        let blocks = Blocks { on_miss, ..in_memory };
+        let blocks = BlockAccess { on_miss, ..in_memory };
         let fetch = || read_in_parallel(&missing, move |request| read(request, &blocks));
         let mut fetched =
             if missing.is_empty() { Vec::new() } else { host::run_blocking_in_place(fetch) }.into_iter();
@@ -124,7 +124,7 @@ impl CheckpointReader {
     }
 
     /// Wraps a read as a deferred fetch, whose failure poisons the state.
-    fn later(&self, read: impl Fn() -> Result<(), Fault> + Send + Sync + 'static) -> Fetch {
+    fn deferred_fetch(&self, read: impl Fn() -> Result<(), Fault> + Send + Sync + 'static) -> Fetch {
         let store = self.store.clone();
         let poison = self.poison.clone();
         Arc::new(move || {
@@ -147,7 +147,7 @@ impl CheckpointReader {
 impl Storage for CheckpointReader {
     fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>> {
         self.read_from_parts(names, |parts, name, blocks| {
-            parts.find_in(name, BlockKind::Chunk, blocks)?.ok_or_else(|| parts.gone(name))
+            parts.find_cached(name, BlockKind::Chunk, blocks)?.ok_or_else(|| parts.missing_part_fault(name))
         })
     }
 
@@ -156,13 +156,13 @@ impl Storage for CheckpointReader {
     }
 
     fn find_parts(&self, names: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
-        self.read_from_parts(names, |parts, name, blocks| parts.find_in(name, BlockKind::Record, blocks))
+        self.read_from_parts(names, |parts, name, blocks| parts.find_cached(name, BlockKind::Record, blocks))
     }
 
     fn part_names(&self, from: &[u8], until: &[u8], limit: usize) -> Vec<Vec<u8>> {
         let range = [(from.to_vec(), until.to_vec(), limit)];
         let found = self.read_from_parts(&range, |parts, (from, until, limit), blocks| {
-            parts.names_in(from, until, *limit, blocks)
+            parts.names_and_digests_cached(from, until, *limit, blocks)
         });
         found.into_iter().flatten().map(|(name, _)| name).collect()
     }

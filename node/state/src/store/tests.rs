@@ -3,7 +3,7 @@
 use super::*;
 use crate::LogId;
 use crate::store::block_id::BlockKind;
-use crate::store::blocks::Blocks;
+use crate::store::blocks::BlockAccess;
 use crate::store::parts::MAX_SMALL_FILES;
 use crate::tests::{copy_dir, memory_dir};
 use ledger::digest::Digest;
@@ -25,7 +25,7 @@ fn open(dir: &Path) -> Store {
             opened => break opened.expect("open"),
         }
     };
-    if [HEAD_KEY, END_NAME].iter().any(|key| store.index.get(key).expect("read").is_some()) {
+    if [HEAD_KEY, TRAILER_NAME].iter().any(|key| store.index.get(key).expect("read").is_some()) {
         stored_parts(&store).expect("whole");
     }
     store
@@ -52,7 +52,7 @@ fn manifest(store: &Store) -> Manifest {
 fn write_legacy_rows(store: &Store, rows: &Rows) {
     let location = |name| store.parts().locate(name).expect("read").map(|location| codec::encode(&location));
     let mut changes: Vec<KvChange> = rows.keys().map(|name| (name.clone(), location(name))).collect();
-    changes.push((END_NAME.to_vec(), Some(with_checksum(codec::encode(&manifest(store))))));
+    changes.push((TRAILER_NAME.to_vec(), Some(with_checksum(codec::encode(&manifest(store))))));
     changes.push((HEAD_KEY.to_vec(), None));
     store.index.write_batch(changes).and_then(|()| store.index.sync()).expect("written");
 }
@@ -123,13 +123,13 @@ fn legacy_rows_are_migrated_only_if_they_add_up() {
     assert!(refused().contains("do not have the digest of index 1"), "{}", refused());
     put(&[1], row);
     assert!(stored_parts(&store).expect("the rows make the page again") == rows);
-    assert_eq!([END_NAME, &[1]].map(|name| store.index.get(name).expect("read")), [None, None]);
+    assert_eq!([TRAILER_NAME, &[1]].map(|name| store.index.get(name).expect("read")), [None, None]);
     write_legacy_rows(&store, &rows);
     let other = Manifest { digest: manifest.digest.plus(Digest::of(b"more", b"")), ..manifest };
     let bytes = codec::encode(&other);
-    put(END_NAME, Some(bytes.clone()));
+    put(TRAILER_NAME, Some(bytes.clone()));
     assert!(refused().contains("manifest: its checksum"), "{}", refused());
-    put(END_NAME, Some(with_checksum(bytes)));
+    put(TRAILER_NAME, Some(with_checksum(bytes)));
     assert!(refused().contains("do not have the digest of index 1"), "{}", refused());
 }
 
@@ -207,7 +207,7 @@ fn pages_find_thousands_of_parts_and_sled_has_only_them() {
         let parts = store.parts();
         let name = [5, rng.random_range(0..8), rng.random()];
         assert_eq!(
-            parts.find_in(&name, BlockKind::Record, &Blocks::UNCACHED).expect("whole").as_ref(),
+            parts.find_cached(&name, BlockKind::Record, &BlockAccess::UNCACHED).expect("whole").as_ref(),
             rows.get(&name[..]),
             "round {round}"
         );
@@ -224,7 +224,7 @@ fn pages_find_thousands_of_parts_and_sled_has_only_them() {
             in_sled += 1;
             Ok(())
         };
-        store.index.scan(&[], END_NAME, &mut count).expect("read");
+        store.index.scan(&[], TRAILER_NAME, &mut count).expect("read");
         assert_eq!(in_sled, 0, "round {round}");
         assert!(stored_parts(&store).expect("whole") == rows, "round {round}");
     }

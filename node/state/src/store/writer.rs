@@ -3,7 +3,7 @@
 use super::{Manifest, Store, StoreHead, page_row};
 use crate::files::with_checksum;
 use crate::miss::{OnMiss, overlap, retry_blocking};
-use crate::store::parts::{END_NAME, PartVisitor, PartWriter, Parts, Trailers};
+use crate::store::parts::{PartVisitor, PartWriter, Parts, TRAILER_NAME, Trailers};
 use crate::{Applied, Steps};
 use host::fault::Fault;
 use ledger::codec;
@@ -70,12 +70,12 @@ impl Store {
         let newest = parts.summary().live.into_iter().find(|live| live.file == last.file);
         let max_bytes = BASE_COMPACTION_BYTES + 2 * newest.map_or(0, |live| live.bytes);
         let mut checkpoint = self.begin_checkpoint(&last, &last.applied)?;
-        parts.scan_while(&[], END_NAME, &mut |name, row| {
+        parts.scan_while(&[], TRAILER_NAME, &mut |name, row| {
             // Only live parts are read, so damage elsewhere in the file does not matter.
             if candidates.contains(&row.location.file) {
                 steps.at("compacting");
                 let stored = parts.read_stored(name, row.location)?;
-                checkpoint.writer.write_stored(name, &stored, row.location.digest, row.changed_at)?;
+                checkpoint.writer.write_stored_part(name, &stored, row.location.digest, row.changed_at)?;
             }
             Ok(if checkpoint.writer.bytes() < max_bytes {
                 ControlFlow::Continue(())

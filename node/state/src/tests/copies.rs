@@ -3,7 +3,7 @@
 use super::crash::CrashRecorder;
 use super::*;
 use crate::backup::{self, BackupStream};
-use crate::store::parts::END_NAME;
+use crate::store::parts::TRAILER_NAME;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 const SHAPE: Shape = Shape { entries: 120, persons: 100, steps: 6 };
@@ -40,8 +40,9 @@ pub(super) fn collect_into(
 ) -> Result<(Vec<usize>, Option<Snapshot>), Fault> {
     let parts = sent.open_parts()?;
     let mut counts = vec![0; from.len()];
-    while let Some(std::ops::Range { start: first, end: until }) = incoming.next_range()? {
-        let mut wanted = incoming.missing_parts(&first, &until, parts.names(&first, &until, usize::MAX)?)?;
+    while let Some(std::ops::Range { start: first, end: until }) = incoming.next_differing_range()? {
+        let mut wanted =
+            incoming.prune_and_list_missing(&first, &until, parts.names(&first, &until, usize::MAX)?)?;
         let remaining = max_parts - counts.iter().sum::<usize>();
         let is_cut = wanted.len() > remaining;
         wanted.truncate(remaining);
@@ -70,7 +71,7 @@ fn install(to: &State, sent: &Snapshot, from: &[&State]) -> Vec<usize> {
 }
 
 fn count_of(snapshot: &Snapshot) -> usize {
-    snapshot.open_parts().and_then(|parts| parts.names(&[], END_NAME, usize::MAX)).expect("parts").len()
+    snapshot.open_parts().and_then(|parts| parts.names(&[], TRAILER_NAME, usize::MAX)).expect("parts").len()
 }
 
 #[test]
@@ -116,7 +117,7 @@ fn keys_of(state: &State) -> Vec<ledger::state::StoredKey> {
         .read()
         .keys
         .runs()
-        .range(&[0; 20], &[u8::MAX; 20], usize::MAX, &store::blocks::Blocks::UNCACHED)
+        .range(&[0; 20], &[u8::MAX; 20], usize::MAX, &store::blocks::BlockAccess::UNCACHED)
         .expect("keys")
 }
 

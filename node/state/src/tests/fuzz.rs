@@ -162,11 +162,11 @@ fn fuzz_marks() {
     let current = format("current", test, currents.clone());
     ::fuzz::run(&current, |bytes| {
         std::fs::write(dir.path().join("sm").join("CURRENT"), bytes).expect("written");
-        match recovery::read_current(dir.path()).expect("it can be read") {
-            recovery::Current::Generation(1) => Decoded::Canonical(currents[0].clone()),
-            recovery::Current::Generation(number) => panic!("generation {number} is not there"),
-            recovery::Current::Damaged(what) => Decoded::Refused(what.into()),
-            recovery::Current::None => panic!("it is there"),
+        match recovery::read_current_file(dir.path()).expect("it can be read") {
+            recovery::CurrentFile::Generation(1) => Decoded::Canonical(currents[0].clone()),
+            recovery::CurrentFile::Generation(number) => panic!("generation {number} is not there"),
+            recovery::CurrentFile::Damaged(what) => Decoded::Refused(what.into()),
+            recovery::CurrentFile::None => panic!("it is there"),
         }
     });
 }

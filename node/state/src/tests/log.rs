@@ -7,7 +7,7 @@ use ledger::{Area, Call, Caller, Month, Policy, RequestId};
 use proto::v1;
 use rand::seq::IndexedRandom;
 use std::time::{SystemTime, UNIX_EPOCH};
-use workload::{Family, Kind, Mix, Plan, Traffic, TrafficProfile};
+use workload::{Family, Kind, Plan, RequestMix, Traffic, TrafficProfile};
 
 /// The areas of the test logs.
 const AREAS: [&str; 2] = ["320500", "410100"];
@@ -107,7 +107,7 @@ impl TestLog {
         let families = shape.persons.div_ceil(2) as usize;
         let plan = Plan { areas, families, credit: CREDIT, quota: 0, account_ratio: 0.3, seed };
         let habits = TrafficProfile {
-            mix: Mix(MIX.to_vec()),
+            mix: RequestMix(MIX.to_vec()),
             max_amount: MAX_AMOUNT,
             all_or_nothing_ratio: 0.0,
             unusual_ratio: 0.5,

@@ -57,7 +57,8 @@ fn flip(path: &Path, at: usize, bytes: usize) {
 
 /// Flips a bit in the nth part of a state.
 fn flip_part(dir: &Path, parts: &Parts, nth: usize) {
-    let (name, _) = parts.names(&[], crate::store::parts::END_NAME, usize::MAX).expect("names").remove(nth);
+    let (name, _) =
+        parts.names(&[], crate::store::parts::TRAILER_NAME, usize::MAX).expect("names").remove(nth);
     let place = parts.locate(&name).expect("read").expect("a part");
     flip(&dir.join("parts").join(crate::store::parts::file_name(place.file)), place.offset as usize, 1);
 }
@@ -145,7 +146,7 @@ fn a_state_that_cannot_be_opened_gets_only_its_damaged_parts_and_pages() {
     let fault = State::open(next.path(), small_settings()).err().expect("nothing whole is left");
     assert!(salvage::needs_snapshot(&fault, next.path()), "{fault}");
     salvage::seed_with_intact_parts(next.path()).expect("kept");
-    let incoming = IncomingSnapshot::without_state(next.path(), &sent.list_path(), None).expect("begun");
+    let incoming = IncomingSnapshot::open_without_state(next.path(), &sent.list_path(), None).expect("begun");
     let (counts, collected) = collect_into(incoming, &sent, &[&other], usize::MAX).expect("collected");
     assert!((2..=129).contains(&counts[0]), "{counts:?} parts");
     salvage::replace_snapshots_with(&collected.expect("all parts")).expect("kept");

@@ -69,7 +69,7 @@ impl<T> Chunks<T> {
     }
 
     /// A chunk that was fetched, and is not trimmed yet.
-    fn fetched(&self, number: usize) -> Option<&FetchedChunk<T>> {
+    fn fetched_chunk(&self, number: usize) -> Option<&FetchedChunk<T>> {
         self.groups[number / CHUNKS_PER_GROUP].fetched.get()?[number % CHUNKS_PER_GROUP].get()
     }
 
@@ -104,7 +104,7 @@ impl<T> Chunks<T> {
             return;
         }
         let is_absent =
-            |row_id: &usize| !self.is_resident(*row_id) && self.fetched(row_id / CHUNK_LEN).is_none();
+            |row_id: &usize| !self.is_resident(*row_id) && self.fetched_chunk(row_id / CHUNK_LEN).is_none();
         // Of each chunk, only the last row id is kept.
         let mut absent: Vec<usize> = row_ids.filter(is_absent).collect();
         if absent.is_empty() {
@@ -134,7 +134,7 @@ impl<T> Chunks<T> {
     }
 
     /// The number of chunks that were fetched since the last [`Chunks::trim_fetched`].
-    pub fn fetched_count(&self) -> usize {
+    pub fn fetched_chunk_count(&self) -> usize {
         self.fetched.len()
     }
 
@@ -169,7 +169,8 @@ impl<T: Clone> Chunks<T> {
 
     /// Makes the records in `extra` resident, along with the chunk's fetched records that readers have used.
     pub(super) fn make_resident(&mut self, number: usize, extra: RecordMask) {
-        let used = self.fetched(number).map_or(0, |fetched| fetched.used.get() & fetched.decoded());
+        let used =
+            self.fetched_chunk(number).map_or(0, |fetched| fetched.used.get() & fetched.decoded_mask());
         let chunk = self.chunk_mut(number);
         *chunk.used.0.get_mut() |= used;
         let wanted = chunk.resident | used | extra;
@@ -186,7 +187,7 @@ impl<T: Clone> Chunks<T> {
         {
             self.fetched.remove(number);
             // A clone of the table has the numbers of the fetched chunks, but not their records.
-            if let Some(decoded) = self.fetched(number).map(FetchedChunk::decoded) {
+            if let Some(decoded) = self.fetched_chunk(number).map(FetchedChunk::decoded_mask) {
                 self.make_resident(number, if self.keeps_whole_chunks { decoded } else { 0 });
             }
             numbers.push(number);
@@ -247,7 +248,7 @@ impl<T: DeserializeOwned> Chunks<T> {
 
     /// Allows records to be evicted. The storage must have the last image.
     pub fn attach_storage(&mut self, storage: Arc<dyn Storage>, table: u8) {
-        let decode = |bytes: &[u8], count| codec::decode_first(bytes, count, CHUNK_LEN);
+        let decode = |bytes: &[u8], count| codec::decode_first_records(bytes, count, CHUNK_LEN);
         self.storage = Some(ChunkReader { storage, table, decode });
     }
 

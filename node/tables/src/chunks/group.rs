@@ -3,7 +3,7 @@
 //! Most chunks of a large table hold old records that nobody reads. So chunks are grouped, and a group
 //! without a resident record takes only sixteen bytes.
 
-use super::{ALL_RECORDS, RecordMask, Records};
+use super::{ALL_RECORDS_MASK, RecordMask, Records};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::fmt;
@@ -81,7 +81,7 @@ impl<T> Default for Chunk<T> {
 impl<T> Chunk<T> {
     /// The position of a record among those in memory.
     pub(super) fn position_of(&self, offset: usize) -> Option<usize> {
-        if self.resident == ALL_RECORDS {
+        if self.resident == ALL_RECORDS_MASK {
             return Some(offset);
         }
         let bit = 1 << offset;
@@ -110,9 +110,9 @@ pub(super) struct FetchedChunk<T> {
 
 impl<T> FetchedChunk<T> {
     /// The records that need no second read.
-    pub(super) fn decoded(&self) -> RecordMask {
+    pub(super) fn decoded_mask(&self) -> RecordMask {
         let count = self.all_records.get().unwrap_or(&self.first_records).len();
-        !ALL_RECORDS.unbounded_shl(count as u32) // a chunk has 64 records at most
+        !ALL_RECORDS_MASK.unbounded_shl(count as u32) // a chunk has 64 records at most
     }
 }
 

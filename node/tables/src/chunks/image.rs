@@ -4,7 +4,7 @@
 //! [`Chunks::begin_image`] only notes the chunks to collect. [`Chunks::take_image`] then collects them, a
 //! few at a time. If a chunk is to change before that, [`Chunks::save_for_image`] collects it first.
 
-use super::{ALL_RECORDS, CHUNK_LEN, CHUNKS_PER_GROUP, ChunkReader, Chunks, RecordMask, Records};
+use super::{ALL_RECORDS_MASK, CHUNK_LEN, CHUNKS_PER_GROUP, ChunkReader, Chunks, RecordMask, Records};
 use crate::codec;
 use crate::part::{Part, SharedChunk};
 use alloc::sync::Arc;
@@ -46,7 +46,7 @@ impl<T> fmt::Debug for ChunkImage<T> {
 impl<T: Serialize + Send + Sync> SharedChunk for ChunkImage<T> {
     fn encode(&self, out: &mut Vec<u8>) {
         let mut resident = self.records.iter();
-        if self.resident == ALL_RECORDS {
+        if self.resident == ALL_RECORDS_MASK {
             return codec::append_all(resident, out);
         }
         // The other records have not changed since they were stored, perhaps in a shorter chunk.

@@ -15,7 +15,7 @@ use core::fmt;
 use serde::{de, ser};
 
 /// The serde name of the wrapper type around a later field that is set.
-pub(super) const LATER_TYPE_NAME: &str = "later";
+pub(super) const LATER_FIELD_TYPE_NAME: &str = "later";
 
 impl ser::Error for DecodeError {
     fn custom<T: fmt::Display>(_: T) -> DecodeError {

@@ -160,7 +160,7 @@ fn the_first_records_of_a_chunk_are_decoded_without_the_others() {
         append_all(records.iter(), &mut bytes);
         assert_eq!(bytes[0], version);
         for count in 0..=64 {
-            assert_eq!(decode_first(&bytes, count, 64), Ok(records[..count.min(27)].to_vec()));
+            assert_eq!(decode_first_records(&bytes, count, 64), Ok(records[..count.min(27)].to_vec()));
         }
     }
 }

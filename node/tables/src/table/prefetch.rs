@@ -26,7 +26,7 @@ impl<K: Key, R> Table<K, R> {
 
     /// Remembers the keys of these records, so that rules need not search for them again. The keys must
     /// ascend.
-    pub fn set_hints(&mut self, numbers: &[Option<RecordNo<R>>]) {
+    pub fn set_lookup_hints(&mut self, numbers: &[Option<RecordNo<R>>]) {
         let row_ids = numbers.iter().flatten().map(|number| number.row_id());
         self.hints.clear();
         self.hints.extend(row_ids.filter_map(|row_id| Some((self.rows.peek(row_id)?.key, row_id))));

@@ -4,7 +4,7 @@
 //! order, nothing may be answered before an earlier call was sent. An attempt without an answer
 //! proves nothing until the log shows its effect.
 
-use super::{Identity, Position, Violations, is_reversed_before_arrival, position};
+use super::{IdempotencyKey, Position, Violations, is_reversed_before_arrival, position};
 use crate::history::{Attempt, Op};
 use client::RequestId;
 use std::collections::{BTreeMap, HashMap};
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// The times of a linearizable read that was answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReadTime {
+pub struct TimedRead {
     /// The time of the request, since the start of the history.
     pub invoked: Duration,
     /// The time of the answer.
@@ -22,7 +22,7 @@ pub struct ReadTime {
 }
 
 /// A call with the log position at which it took effect.
-struct Effect {
+struct TimedEffect {
     /// Reads come after the entry that they show.
     position: Position,
     invoked: Duration,
@@ -33,17 +33,17 @@ struct Effect {
 
 /// Checks that the log order agrees with real time: a call that was answered before another was
 /// sent comes first.
-pub fn real_time(ops: &[Op], reads: &[ReadTime]) -> Violations {
-    let mut effects: Vec<Effect> = reads.iter().map(read_effect).collect();
+pub fn check_real_time_order(ops: &[Op], reads: &[TimedRead]) -> Violations {
+    let mut effects: Vec<TimedEffect> = reads.iter().map(read_effect).collect();
     effects.extend(transaction_effects(ops));
     effects.sort_by_key(|effect| (effect.position, effect.invoked));
 
     let mut violations = Violations::new();
     // The effect that was invoked last among those at earlier positions.
-    let mut latest: Option<&Effect> = None;
+    let mut latest: Option<&TimedEffect> = None;
     // All reads at one index have the same position.
     for same_position in effects.chunk_by(|left, right| left.position == right.position) {
-        for Effect { position, returned, request, .. } in same_position {
+        for TimedEffect { position, returned, request, .. } in same_position {
             if let Some(earlier) = latest
                 && *returned < earlier.invoked
             {
@@ -64,13 +64,18 @@ pub fn real_time(ops: &[Op], reads: &[ReadTime]) -> Violations {
     violations
 }
 
-fn read_effect(read: &ReadTime) -> Effect {
-    Effect { position: (read.index, u32::MAX), invoked: read.invoked, returned: read.returned, request: None }
+fn read_effect(read: &TimedRead) -> TimedEffect {
+    TimedEffect {
+        position: (read.index, u32::MAX),
+        invoked: read.invoked,
+        returned: read.returned,
+        request: None,
+    }
 }
 
 /// Returns an effect for each position at which a transaction was answered.
-fn transaction_effects(ops: &[Op]) -> Vec<Effect> {
-    let mut ops_by_identity: HashMap<Identity, Vec<&Op>> = HashMap::new();
+fn transaction_effects(ops: &[Op]) -> Vec<TimedEffect> {
+    let mut ops_by_identity: HashMap<IdempotencyKey, Vec<&Op>> = HashMap::new();
     for op in ops {
         ops_by_identity.entry((op.caller.clone(), op.request)).or_default().push(op);
     }
@@ -99,11 +104,12 @@ fn transaction_effects(ops: &[Op]) -> Vec<Effect> {
 
 /// Returns the earliest times of the attempts that were answered at each position. There can be
 /// several positions, because a refusal that the ledger does not record is decided anew each time.
-fn earliest_answers(op: &Op) -> BTreeMap<Position, Effect> {
+fn earliest_answers(op: &Op) -> BTreeMap<Position, TimedEffect> {
     let mut answers = BTreeMap::new();
     for Attempt { invoked, returned, reply } in &op.attempts {
         let Some(position) = reply.as_ref().ok().and_then(position) else { continue };
-        let first = Effect { position, invoked: *invoked, returned: *returned, request: Some(op.request) };
+        let first =
+            TimedEffect { position, invoked: *invoked, returned: *returned, request: Some(op.request) };
         let effect = answers.entry(position).or_insert(first);
         effect.invoked = effect.invoked.min(*invoked);
         effect.returned = effect.returned.min(*returned);

@@ -53,7 +53,7 @@ fn repeated(mut outcome: Outcome) -> Outcome {
     outcome
 }
 
-fn op(number: u32, expect: Expect, attempts: Vec<(u64, u64, Result<Outcome, Error>)>) -> Op {
+fn op(number: u32, expect: ExpectedAnswer, attempts: Vec<(u64, u64, Result<Outcome, Error>)>) -> Op {
     let attempt = |(invoked, returned, reply)| Attempt {
         invoked: Duration::from_millis(invoked),
         returned: Duration::from_millis(returned),
@@ -79,15 +79,19 @@ fn not_sent() -> Result<Outcome, Error> {
 /// Three transactions done, one refused, one sent again, one never sent, and one id used twice.
 fn good_history() -> (Vec<Op>, Vec<Entry>) {
     let ops = vec![
-        op(1, Expect::Done, vec![(0, 10, Ok(done(1, 5, 0)))]),
+        op(1, ExpectedAnswer::Done, vec![(0, 10, Ok(done(1, 5, 0)))]),
         op(
             2,
-            Expect::Done,
+            ExpectedAnswer::Done,
             vec![(0, 12, Ok(Outcome::Unknown(id(2)))), (15, 20, Ok(repeated(done(2, 5, 1))))],
         ),
-        op(3, Expect::Refused(Reason::AmountZero), vec![(11, 20, Ok(refused(3, Reason::AmountZero, 7, 0)))]),
-        op(4, Expect::Done, vec![(11, 20, not_sent())]),
-        op(1, Expect::Reused, vec![(30, 40, Ok(refused(1, Reason::RequestReused, 9, 0)))]),
+        op(
+            3,
+            ExpectedAnswer::Refused(Reason::AmountZero),
+            vec![(11, 20, Ok(refused(3, Reason::AmountZero, 7, 0)))],
+        ),
+        op(4, ExpectedAnswer::Done, vec![(11, 20, not_sent())]),
+        op(1, ExpectedAnswer::Reused, vec![(30, 40, Ok(refused(1, Reason::RequestReused, 9, 0)))]),
     ];
     let entries = vec![
         entry(5, vec![done(1, 5, 0), done(2, 5, 1)]),
@@ -112,15 +116,15 @@ fn assert_violation(violations: Violations, expected_text: &str) {
 #[test]
 fn a_good_history_has_no_violations() {
     let (ops, entries) = good_history();
-    assert_eq!(stream_in_order("a", &entries), Violations::new());
-    assert_eq!(streams_equal(named("a", &entries), named("b", &entries), 0), Violations::new());
-    assert_eq!(acknowledged_once(&ops, &entries), Violations::new());
-    assert_eq!(only_client_requests(&ops, &entries), Violations::new());
-    assert_eq!(all_outcomes_known(&ops), Violations::new());
-    assert_eq!(real_time(&ops, &[]), Violations::new());
-    assert_eq!(outcomes_as_expected(&ops), Violations::new());
-    assert_eq!(digests_equal(&[status(1, 9, "aa"), status(2, 9, "aa")]), Violations::new());
-    assert_eq!(not_vacuous(&entries, 0, 4, &["Settled", "Refused"]), Violations::new());
+    assert_eq!(check_stream_in_order("a", &entries), Violations::new());
+    assert_eq!(check_streams_equal(named("a", &entries), named("b", &entries), 0), Violations::new());
+    assert_eq!(check_acknowledged_once(&ops, &entries), Violations::new());
+    assert_eq!(check_only_client_requests(&ops, &entries), Violations::new());
+    assert_eq!(check_all_outcomes_known(&ops), Violations::new());
+    assert_eq!(check_real_time_order(&ops, &[]), Violations::new());
+    assert_eq!(check_outcomes_as_expected(&ops), Violations::new());
+    assert_eq!(check_digests_equal(&[status(1, 9, "aa"), status(2, 9, "aa")]), Violations::new());
+    assert_eq!(check_workload_progress(&entries, 0, 4, &["Settled", "Refused"]), Violations::new());
 }
 
 #[test]
@@ -138,14 +142,18 @@ fn every_broken_promise_is_found() {
         (|_, entries| drop(entries.pop()), "was answered"),
         // A later answer differs from the first one.
         (
-            |ops, _| ops[0].attempts.extend(op(1, Expect::Done, vec![(50, 60, Ok(done(1, 6, 0)))]).attempts),
+            |ops, _| {
+                ops[0]
+                    .attempts
+                    .extend(op(1, ExpectedAnswer::Done, vec![(50, 60, Ok(done(1, 6, 0)))]).attempts)
+            },
             "was answered",
         ),
     ];
     for (change, expected_text) in cases {
         let (mut ops, mut entries) = good_history();
         change(&mut ops, &mut entries);
-        assert_violation(acknowledged_once(&ops, &entries), expected_text);
+        assert_violation(check_acknowledged_once(&ops, &entries), expected_text);
     }
 }
 
@@ -153,10 +161,10 @@ fn every_broken_promise_is_found() {
 fn a_transaction_that_nobody_sent_is_found() {
     let (ops, mut entries) = good_history();
     entries.push(entry(11, vec![done(77, 11, 0)]));
-    assert_violation(only_client_requests(&ops, &entries), "no client sent");
+    assert_violation(check_only_client_requests(&ops, &entries), "no client sent");
     let foreign = Decision { caller: Caller::National, outcome: done(1, 12, 0), transaction: None };
     entries[3].decisions[0] = foreign;
-    assert_violation(only_client_requests(&ops, &entries), "no client sent");
+    assert_violation(check_only_client_requests(&ops, &entries), "no client sent");
 }
 
 #[test]
@@ -172,7 +180,7 @@ fn a_stream_out_of_order_is_found() {
     for (change, expected_text) in cases {
         let (_, mut entries) = good_history();
         change(&mut entries);
-        assert_violation(stream_in_order("a", &entries), expected_text);
+        assert_violation(check_stream_in_order("a", &entries), expected_text);
     }
 }
 
@@ -181,22 +189,23 @@ fn a_gap_in_one_nodes_stream_is_found() {
     let (_, entries) = good_history();
     let mut gap = entries.clone();
     gap.remove(1);
-    assert_violation(streams_equal(named("a", &entries), named("b", &gap), 0), "streams");
+    assert_violation(check_streams_equal(named("a", &entries), named("b", &gap), 0), "streams");
     let mut short = entries.clone();
     short.pop();
-    assert_violation(streams_equal(named("a", &entries), named("b", &short), 0), "streams 2 up to 7");
-    assert_eq!(streams_equal(named("a", &entries), named("b", &entries[1..]), 6), Violations::new());
+    assert_violation(check_streams_equal(named("a", &entries), named("b", &short), 0), "streams 2 up to 7");
+    assert_eq!(check_streams_equal(named("a", &entries), named("b", &entries[1..]), 6), Violations::new());
 }
 
 #[test]
 fn an_attempt_that_was_reported_as_not_done_must_not_be_the_one_that_was() {
     let (mut ops, entries) = good_history();
     // Not sent at first. Another client knew entry 7 at 20 ms.
-    let retried_at = |at: u64| op(1, Expect::Done, vec![(0, 1, not_sent()), (at, at + 5, Ok(done(1, 5, 0)))]);
+    let retried_at =
+        |at: u64| op(1, ExpectedAnswer::Done, vec![(0, 1, not_sent()), (at, at + 5, Ok(done(1, 5, 0)))]);
     ops[0] = retried_at(4);
-    assert_eq!(acknowledged_once(&ops, &entries), Violations::new());
+    assert_eq!(check_acknowledged_once(&ops, &entries), Violations::new());
     ops[0] = retried_at(25);
-    assert_violation(acknowledged_once(&ops, &entries), "reported as not done");
+    assert_violation(check_acknowledged_once(&ops, &entries), "reported as not done");
 }
 
 /// A transaction, number 9, that was reversed in entry 8 before it arrived.
@@ -206,125 +215,135 @@ fn reversed_before_arrival() -> (Vec<Op>, Vec<Entry>) {
     let events = vec![Event { kind: Some(Kind::Reversed(reversed)) }];
     let success = Success { request_id: id(8), index: 8, place: 0, repeated: false, events };
     entries.insert(2, entry(8, vec![Outcome::Done(success.clone())]));
-    ops.push(op(8, Expect::Done, vec![(20, 30, Ok(Outcome::Done(success)))]));
+    ops.push(op(8, ExpectedAnswer::Done, vec![(20, 30, Ok(Outcome::Done(success)))]));
     let blocked = repeated(refused(9, Reason::ReversedBeforeArrival, 8, 0));
-    ops.push(op(9, Expect::Refused(Reason::ReversedBeforeArrival), vec![(90, 95, Ok(blocked))]));
+    ops.push(op(9, ExpectedAnswer::Refused(Reason::ReversedBeforeArrival), vec![(90, 95, Ok(blocked))]));
     (ops, entries)
 }
 
 #[test]
 fn a_transaction_that_arrives_after_its_reversal_is_not_decided() {
     let (mut ops, mut entries) = reversed_before_arrival();
-    assert_eq!(acknowledged_once(&ops, &entries), Violations::new());
+    assert_eq!(check_acknowledged_once(&ops, &entries), Violations::new());
     // Its position is that of the reversal, although it was sent after entry 9 was answered.
-    assert_eq!(real_time(&ops, &[]), Violations::new());
+    assert_eq!(check_real_time_order(&ops, &[]), Violations::new());
     let elsewhere = refused(9, Reason::ReversedBeforeArrival, 7, 0);
-    ops[6] = op(9, Expect::Done, vec![(90, 95, Ok(elsewhere))]);
-    assert_violation(acknowledged_once(&ops, &entries), "was answered");
+    ops[6] = op(9, ExpectedAnswer::Done, vec![(90, 95, Ok(elsewhere))]);
+    assert_violation(check_acknowledged_once(&ops, &entries), "was answered");
     entries.push(entry(11, vec![done(9, 11, 0)]));
-    assert_violation(acknowledged_once(&ops, &entries), "was reversed before it arrived");
+    assert_violation(check_acknowledged_once(&ops, &entries), "was reversed before it arrived");
 }
 
 #[test]
 fn an_outcome_that_stays_unknown_is_found() {
     let (mut ops, _) = good_history();
     ops[1].attempts.pop();
-    assert_violation(all_outcomes_known(&ops), "still unknown");
+    assert_violation(check_all_outcomes_known(&ops), "still unknown");
 }
 
 #[test]
 fn an_order_against_real_time_is_found() {
     // The first was answered at 10 ms. The second was sent at 15 ms and stands before it.
     let ops = vec![
-        op(1, Expect::Done, vec![(0, 10, Ok(done(1, 8, 0)))]),
-        op(2, Expect::Done, vec![(15, 20, Ok(done(2, 7, 0)))]),
+        op(1, ExpectedAnswer::Done, vec![(0, 10, Ok(done(1, 8, 0)))]),
+        op(2, ExpectedAnswer::Done, vec![(15, 20, Ok(done(2, 7, 0)))]),
     ];
-    assert_violation(real_time(&ops, &[]), "was answered at");
+    assert_violation(check_real_time_order(&ops, &[]), "was answered at");
     // Transactions that overlap may have any order.
     let ops = vec![
-        op(1, Expect::Done, vec![(0, 16, Ok(done(1, 8, 0)))]),
-        op(2, Expect::Done, vec![(15, 20, Ok(done(2, 7, 0)))]),
+        op(1, ExpectedAnswer::Done, vec![(0, 16, Ok(done(1, 8, 0)))]),
+        op(2, ExpectedAnswer::Done, vec![(15, 20, Ok(done(2, 7, 0)))]),
     ];
-    assert_eq!(real_time(&ops, &[]), Violations::new());
+    assert_eq!(check_real_time_order(&ops, &[]), Violations::new());
 }
 
 #[test]
 fn an_id_that_is_used_again_with_its_body_is_one_request() {
-    let first = op(1, Expect::Done, vec![(0, 10, Ok(done(1, 5, 0)))]);
-    let other = op(2, Expect::Done, vec![(15, 20, Ok(done(2, 7, 0)))]);
-    let mut again = op(1, Expect::Done, vec![(50, 60, Ok(repeated(done(1, 5, 0))))]);
-    assert_eq!(real_time(&[first.clone(), other.clone(), again.clone()], &[]), Violations::new());
+    let first = op(1, ExpectedAnswer::Done, vec![(0, 10, Ok(done(1, 5, 0)))]);
+    let other = op(2, ExpectedAnswer::Done, vec![(15, 20, Ok(done(2, 7, 0)))]);
+    let mut again = op(1, ExpectedAnswer::Done, vec![(50, 60, Ok(repeated(done(1, 5, 0))))]);
+    assert_eq!(check_real_time_order(&[first.clone(), other.clone(), again.clone()], &[]), Violations::new());
     // With another body it is another request, and this answer is wrong.
     again.transaction.signature = vec![1].into();
-    assert_violation(real_time(&[first, other, again], &[]), "was answered at");
+    assert_violation(check_real_time_order(&[first, other, again], &[]), "was answered at");
 }
 
 #[test]
 fn a_read_of_the_past_or_the_future_is_found() {
     let ms = Duration::from_millis;
-    let read = |invoked, returned, index| ReadTime { invoked: ms(invoked), returned: ms(returned), index };
-    let ops = [op(1, Expect::Done, vec![(10, 20, Ok(done(1, 7, 0)))])];
+    let read = |invoked, returned, index| TimedRead { invoked: ms(invoked), returned: ms(returned), index };
+    let ops = [op(1, ExpectedAnswer::Done, vec![(10, 20, Ok(done(1, 7, 0)))])];
     // A read that overlaps may show either.
-    assert_eq!(real_time(&ops, &[read(15, 30, 5)]), Violations::new());
-    assert_eq!(real_time(&ops, &[read(15, 30, 7)]), Violations::new());
-    assert_eq!(real_time(&ops, &[read(21, 30, 7), read(25, 40, 9)]), Violations::new());
-    assert_eq!(real_time(&ops, &[read(21, 30, 6)]).len(), 1, "older than what was acknowledged");
-    assert_eq!(real_time(&ops, &[read(1, 5, 7)]).len(), 1, "newer than what was sent");
-    assert_eq!(real_time(&[], &[read(1, 2, 9), read(3, 4, 8)]).len(), 1, "older than what was read");
+    assert_eq!(check_real_time_order(&ops, &[read(15, 30, 5)]), Violations::new());
+    assert_eq!(check_real_time_order(&ops, &[read(15, 30, 7)]), Violations::new());
+    assert_eq!(check_real_time_order(&ops, &[read(21, 30, 7), read(25, 40, 9)]), Violations::new());
+    assert_eq!(check_real_time_order(&ops, &[read(21, 30, 6)]).len(), 1, "older than what was acknowledged");
+    assert_eq!(check_real_time_order(&ops, &[read(1, 5, 7)]).len(), 1, "newer than what was sent");
+    assert_eq!(
+        check_real_time_order(&[], &[read(1, 2, 9), read(3, 4, 8)]).len(),
+        1,
+        "older than what was read"
+    );
 }
 
 #[test]
 fn an_answer_of_an_unexpected_kind_is_found() {
     let zero: &[Reason] = &[Reason::AmountZero];
     let bad = [
-        (Expect::Done, Ok(refused(1, Reason::AmountZero, 7, 0))),
-        (Expect::Refused(Reason::AmountZero), Ok(done(1, 7, 0))),
-        (Expect::Refused(Reason::AmountZero), Ok(refused(1, Reason::NotPermitted, 7, 0))),
-        (Expect::Either(zero), Ok(refused(1, Reason::NotPermitted, 7, 0))),
-        (Expect::Reused, Ok(done(1, 7, 0))),
+        (ExpectedAnswer::Done, Ok(refused(1, Reason::AmountZero, 7, 0))),
+        (ExpectedAnswer::Refused(Reason::AmountZero), Ok(done(1, 7, 0))),
+        (ExpectedAnswer::Refused(Reason::AmountZero), Ok(refused(1, Reason::NotPermitted, 7, 0))),
+        (ExpectedAnswer::Either(zero), Ok(refused(1, Reason::NotPermitted, 7, 0))),
+        (ExpectedAnswer::Reused, Ok(done(1, 7, 0))),
     ];
     for (expect, reply) in bad {
-        assert_violation(outcomes_as_expected(&[op(1, expect, vec![(0, 1, reply)])]), "expected");
+        assert_violation(check_outcomes_as_expected(&[op(1, expect, vec![(0, 1, reply)])]), "expected");
     }
     let malformed = Err(Error::Malformed { field: "settle.amount".into(), problem: "is negative".into() });
-    assert_violation(outcomes_as_expected(&[op(1, Expect::Done, vec![(0, 1, malformed)])]), "was rejected");
+    assert_violation(
+        check_outcomes_as_expected(&[op(1, ExpectedAnswer::Done, vec![(0, 1, malformed)])]),
+        "was rejected",
+    );
 }
 
 #[test]
 fn states_that_differ_are_found() {
-    assert_violation(digests_equal(&[status(1, 9, "aa"), status(2, 9, "bb")]), "holds bb");
-    assert_violation(digests_equal(&[status(1, 9, "aa"), status(2, 8, "aa")]), "different indexes");
-    assert_violation(digests_equal(&[status(1, 9, "aa"), status(2, 0, "")]), "no digest");
+    assert_violation(check_digests_equal(&[status(1, 9, "aa"), status(2, 9, "bb")]), "holds bb");
+    assert_violation(check_digests_equal(&[status(1, 9, "aa"), status(2, 8, "aa")]), "different indexes");
+    assert_violation(check_digests_equal(&[status(1, 9, "aa"), status(2, 0, "")]), "no digest");
 }
 
 #[test]
 fn a_load_that_did_nothing_is_found() {
     let (_, entries) = good_history();
-    assert_eq!(not_vacuous(&entries, 0, 4, &["Settled", "Refused"]), Violations::new());
-    assert_violation(not_vacuous(&entries, 0, 100, &[]), "only 4");
-    assert_violation(not_vacuous(&entries, 0, 1, &["Refunded"]), "never happened");
+    assert_eq!(check_workload_progress(&entries, 0, 4, &["Settled", "Refused"]), Violations::new());
+    assert_violation(check_workload_progress(&entries, 0, 100, &[]), "only 4");
+    assert_violation(check_workload_progress(&entries, 0, 1, &["Refunded"]), "never happened");
 }
 
 #[test]
 fn decisions_before_the_load_or_by_nodes_do_not_count() {
     let (_, mut entries) = good_history();
     // Both done transactions stand in entry 5, so none was settled after it.
-    assert_eq!(not_vacuous(&entries, 5, 2, &["Refused"]), Violations::new());
-    assert_violation(not_vacuous(&entries, 5, 3, &[]), "only 2");
-    assert_violation(not_vacuous(&entries, 5, 2, &["Settled"]), "Settled never happened");
+    assert_eq!(check_workload_progress(&entries, 5, 2, &["Refused"]), Violations::new());
+    assert_violation(check_workload_progress(&entries, 5, 3, &[]), "only 2");
+    assert_violation(check_workload_progress(&entries, 5, 2, &["Settled"]), "Settled never happened");
     entries.push(entry(11, vec![done(8, 11, 0)]));
-    assert_eq!(not_vacuous(&entries, 5, 3, &["Settled"]), Violations::new());
+    assert_eq!(check_workload_progress(&entries, 5, 3, &["Settled"]), Violations::new());
     entries[3].decisions[0].caller = Caller::Node;
-    assert_violation(not_vacuous(&entries, 5, 3, &[]), "only 2");
-    assert_violation(not_vacuous(&entries, 5, 2, &["Settled"]), "Settled never happened");
+    assert_violation(check_workload_progress(&entries, 5, 3, &[]), "only 2");
+    assert_violation(check_workload_progress(&entries, 5, 2, &["Settled"]), "Settled never happened");
 }
 
 #[test]
 fn a_log_that_names_a_person_is_noticed() {
     let log = "payment of 0193f5a0-0000-7000-8000-000000000002 refused\nready";
     assert_violation(
-        no_person_in_log("node 1", log, &["0193f5a0-0000-7000-8000-000000000002"]),
+        check_no_person_in_log("node 1", log, &["0193f5a0-0000-7000-8000-000000000002"]),
         "names a person",
     );
-    assert_eq!(no_person_in_log("node 1", log, &["0193f5a0-0000-7000-8000-000000000003"]), Violations::new());
+    assert_eq!(
+        check_no_person_in_log("node 1", log, &["0193f5a0-0000-7000-8000-000000000003"]),
+        Violations::new()
+    );
 }

@@ -4,7 +4,7 @@ use crate::enums::*;
 use crate::stamp_to_proto;
 use crate::text::*;
 use ledger::query::clearing::{
-    ClearingLine, FundUsage, Obligation, ProvinceLine, ProvincePosition, Recommended,
+    ClearingLine, FundUsage, Obligation, ProvinceLine, ProvincePosition, RecommendedFund,
 };
 use ledger::state::PeriodRecord;
 use ledger::{FundLevel, Month, Province, Sum};
@@ -95,7 +95,7 @@ pub fn flow_to_proto(((payer, payee), (sum, payments)): ((Province, Province), (
 }
 
 /// The payables and receivables of a province towards other provinces.
-pub fn position_to_proto(position: &ProvincePosition) -> pb::ProvincePosition {
+pub fn province_position_to_proto(position: &ProvincePosition) -> pb::ProvincePosition {
     pb::ProvincePosition {
         province: format_province(position.province),
         owes: format_sum(position.owes),
@@ -109,7 +109,7 @@ pub fn fund_to_proto(
     province: Province,
     month: Month,
     usage: &FundUsage,
-    recommended: &Recommended,
+    recommended: &RecommendedFund,
 ) -> pb::Fund {
     let level = match usage.level {
         FundLevel::Normal => pb::FundLevel::Normal,

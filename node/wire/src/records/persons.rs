@@ -39,18 +39,18 @@ pub fn person_to_proto(state: &State, person: PersonNo) -> pb::Person {
         failed_transfer: case(record.failed_transfer),
         releasing: record.releasing.map(write_release_cause).unwrap_or_default(),
         holds: record.holds,
-        returning: returning(state, person),
+        returning: returning_money_to_proto(state, person),
         died_on: record.life().death.map(|death| death.day).write(),
         former_ids: state.former_ids(person).into_iter().map(format_person).collect(),
         provisional: record.is_provisional(),
         moved_at: state.moved_at(person).map(crate::stamp_to_proto),
-        retained: retained_to_proto(state, record),
+        retained: retained_money_to_proto(state, record),
     }
 }
 
 /// A person's retained refunds. Later bills may have spent a refund that went to a quota, so that part is
 /// capped at the unused quota.
-fn retained_to_proto(state: &State, record: &PersonRecord) -> Vec<pb::RetainedMoney> {
+fn retained_money_to_proto(state: &State, record: &PersonRecord) -> Vec<pb::RetainedMoney> {
     let mut unused = BTreeMap::new();
     let mut retained = Vec::new();
     for retention in record.retentions(state.now) {
@@ -72,7 +72,7 @@ fn retained_to_proto(state: &State, record: &PersonRecord) -> Vec<pb::RetainedMo
 }
 
 /// The money that is scheduled to return to a donor, by time of return.
-fn returning(state: &State, donor: PersonNo) -> Vec<pb::ReturningMoney> {
+fn returning_money_to_proto(state: &State, donor: PersonNo) -> Vec<pb::ReturningMoney> {
     // `returns` is sorted by time and has few distinct times, so look up the donor at each of them.
     let mut found = Vec::new();
     let mut from = Stamp(0);
@@ -100,7 +100,7 @@ fn account_to_proto(state: &State, owner: &PersonRecord, account: &Account) -> p
         raises: account.raises.into(),
         offers: account.offers.into(),
         debited: format_yuan(account.debited.unwrap_or_default()),
-        outside: state.holds_externally(account.area, state.time()),
+        outside: state.is_area_externally_held(account.area, state.time()),
         uncovered: state.is_uncovered(owner),
     }
 }
@@ -197,7 +197,7 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
         release_cause: cause.map(write_release_cause).unwrap_or_default(),
         historic: format_yuan(record.historic()),
         returned: format_sum(record.returned),
-        direct: record.direct.as_deref().map(|direct| direct_to_proto(direct, state.time().month())),
+        direct: record.direct.as_deref().map(|direct| direct_aid_to_proto(direct, state.time().month())),
         applications: applications.collect(),
         since: counter.since.map(format_day).unwrap_or_default(),
         proposed_at_counter: counter.proposed.map(caller_to_proto),
@@ -208,7 +208,7 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
 }
 
 /// Direct aid, with the amount that was spent in the current month.
-fn direct_to_proto(direct: &Direct, month: Month) -> pb::DirectAid {
+fn direct_aid_to_proto(direct: &Direct, month: Month) -> pb::DirectAid {
     let spent = direct.spent_in(month);
     pb::DirectAid { limits: direct.limits.write(), spent_this_month: format_yuan(spent) }
 }
@@ -269,7 +269,7 @@ pub fn offer_to_proto(state: &State, offer: OfferNo) -> pb::Offer {
 }
 
 /// A transfer of insurance to another province.
-pub fn case_to_proto(state: &State, case: CaseNo) -> pb::Case {
+pub fn transfer_case_to_proto(state: &State, case: CaseNo) -> pb::Case {
     let record = &state.cases[case];
     let steps = [CaseStep::Send, CaseStep::Complete].into_iter().zip(record.overdue);
     let overdue = steps.filter(|(_, overdue)| *overdue).map(|(step, _)| write_case_step(step));

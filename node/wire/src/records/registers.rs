@@ -38,11 +38,11 @@ pub fn province_to_proto(state: &ledger::State, province: Province, record: &Pro
     });
     pb::Province {
         province: format_province(province),
-        kinship: write_kinship_scope(record.scope_at(now)),
+        kinship: write_kinship_scope(record.kinship_scope_at(now)),
         versions: versions.collect(),
         terms: record.terms_at(now).write(),
         terms_versions: terms.collect(),
-        accounts_outside: record.keeping_at(now).outside,
+        accounts_outside: record.account_keeping_at(now).outside,
         keeping_versions: keeping.collect(),
         missing_tariffs: missing_tariffs.collect(),
     }

@@ -51,7 +51,7 @@ pub fn obstacle_to_proto(state: &State, relation: Option<RelationNo>, obstacle: 
 
 /// A payment's share in the debt of a payer to a payee for a month. `sees_line` is false for a reader who may
 /// not see whether the clearing line is confirmed or paid.
-pub fn share_to_proto(
+pub fn clearing_share_to_proto(
     state: &State,
     key: (Month, Area, Area),
     fen: i128,

@@ -80,7 +80,7 @@ pub fn payment_to_proto(state: &State, payment: PaymentNo) -> pb::Payment {
         reinstated: record.reinstated,
         refunded: format_yuan(refunded),
         reversed: record.reversed,
-        request_id: paying_request(state, payment).map_or_else(String::new, request_id_to_proto),
+        request_id: payment_request_id(state, payment).map_or_else(String::new, request_id_to_proto),
         skipped: skipped_to_proto(&record.skipped),
         own_skipped: record.own_skipped.write(),
         cancellations: record
@@ -119,7 +119,7 @@ pub fn payment_state(record: &PaymentRecord) -> pb::PaymentState {
 }
 
 /// The id of the request that made a payment. It is recorded only for payments with a reference.
-fn paying_request(state: &State, payment: PaymentNo) -> Option<RequestId> {
+fn payment_request_id(state: &State, payment: PaymentNo) -> Option<RequestId> {
     let record = &state.payments[payment];
     let Payee::Institution(institution, _) = record.payee else { return None };
     let found = state.invoices.get((institution, record.invoice.as_deref()?.reference?))?;
@@ -135,8 +135,8 @@ pub fn refund_to_proto(state: &State, refund: RefundNo) -> pb::RefundRecord {
         at: Some(stamp_to_proto(record.at)),
         amount: format_yuan(record.amount),
         cash: format_yuan(record.cash),
-        own: record.own.as_ref().map(|part| part_to_proto(state, part)),
-        legs: record.legs.iter().map(|part| part_to_proto(state, part)).collect(),
+        own: record.own.as_ref().map(|part| refund_part_to_proto(state, part)),
+        legs: record.legs.iter().map(|part| refund_part_to_proto(state, part)).collect(),
         undoes: record.undoes.map(|undone| format_refund(state.refunds.key(undone))).unwrap_or_default(),
         undone: record.undone,
         recovered_by: record.recovery.as_ref().map(|recovery| caller_to_proto(recovery.by)),
@@ -146,7 +146,7 @@ pub fn refund_to_proto(state: &State, refund: RefundNo) -> pb::RefundRecord {
     }
 }
 
-fn part_to_proto(state: &State, part: &RefundPart) -> pb::RefundPart {
+fn refund_part_to_proto(state: &State, part: &RefundPart) -> pb::RefundPart {
     pb::RefundPart {
         leg: part.place.into(),
         amount: format_yuan(part.amount),

@@ -68,7 +68,7 @@ pub fn reconcile_row_to_proto(row: &ReconcileRow) -> pb::ReconcileRow {
         insurance: write_insurance(row.group.insurance),
         clearing_type: write_clearing_type(row.group.clearing),
         is_refund: row.group.refund,
-        parts: Some(parts_to_proto(&row.parts)),
+        parts: Some(reconcile_parts_to_proto(&row.parts)),
         skipped: skipped_to_proto(&row.skipped),
         file: row.file.map(format_file_number),
         area: row.area.to_string(),
@@ -80,17 +80,17 @@ pub fn reconcile_row_to_proto(row: &ReconcileRow) -> pb::ReconcileRow {
 }
 
 /// A total of the reconciliation.
-pub fn total_to_proto(group: &Group, total: &Total) -> pb::ReconcileTotal {
+pub fn reconcile_total_to_proto(group: &Group, total: &Total) -> pb::ReconcileTotal {
     pb::ReconcileTotal {
         insurance: write_insurance(group.insurance),
         clearing_type: write_clearing_type(group.clearing),
         is_refund: group.refund,
         count: total.count,
-        parts: Some(parts_to_proto(&total.parts)),
+        parts: Some(reconcile_parts_to_proto(&total.parts)),
     }
 }
 
-fn parts_to_proto(parts: &Parts) -> pb::ReconcileParts {
+fn reconcile_parts_to_proto(parts: &Parts) -> pb::ReconcileParts {
     pb::ReconcileParts {
         amount: format_signed_yuan(parts.amount),
         own: format_signed_yuan(parts.own),

@@ -6,17 +6,17 @@ use proto::amount::{self, AmountError};
 
 /// Reads an amount: "98.60".
 pub fn parse_yuan(text: &str) -> Result<Fen, Problem> {
-    const TOO_LARGE: Problem = "is above 99999999999999.99, the largest amount";
-    let fen = amount::parse(text).map_err(|error| describe(error, TOO_LARGE))?;
-    u64::try_from(fen).ok().and_then(Fen::new).ok_or(TOO_LARGE)
+    const TOO_LARGE_PROBLEM: Problem = "is above 99999999999999.99, the largest amount";
+    let fen = amount::parse(text).map_err(|error| describe_amount_error(error, TOO_LARGE_PROBLEM))?;
+    u64::try_from(fen).ok().and_then(Fen::new).ok_or(TOO_LARGE_PROBLEM)
 }
 
 /// Reads a sum, which may be larger than an amount.
 pub fn parse_sum(text: &str) -> Result<Sum, Problem> {
-    amount::parse(text).map(Sum::new).map_err(|error| describe(error, "is longer than any sum"))
+    amount::parse(text).map(Sum::new).map_err(|error| describe_amount_error(error, "is longer than any sum"))
 }
 
-fn describe(error: AmountError, too_long: Problem) -> Problem {
+fn describe_amount_error(error: AmountError, too_long: Problem) -> Problem {
     match error {
         AmountError::Empty => "is empty",
         AmountError::Negative => "is negative",

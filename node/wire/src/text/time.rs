@@ -1,11 +1,11 @@
 //! Reads and writes times, days, months and years.
 
-use super::{Problem, digits};
+use super::{Problem, parse_exact_digits};
 use ledger::{Day, Month, Stamp};
 use prost_types::Timestamp;
 
 /// The last second of the year 9999, the last one that a timestamp can express.
-const MAX_SECONDS: u64 = 253_402_300_799;
+const MAX_TIMESTAMP_SECONDS: u64 = 253_402_300_799;
 
 /// Reads a level of the rules.
 pub fn parse_rule_level(number: u32) -> Result<u16, Problem> {
@@ -25,8 +25,8 @@ pub fn parse_month(text: &str) -> Result<Month, Problem> {
         return Err("is empty");
     }
     let (year, month) = text.split_once('-').ok_or(FORM)?;
-    let year = digits(year, 4, FORM)?;
-    let month = digits(month, 2, FORM)?;
+    let year = parse_exact_digits(year, 4, FORM)?;
+    let month = parse_exact_digits(month, 2, FORM)?;
     let year = u16::try_from(year).map_err(|_| FORM)?;
     let month = u8::try_from(month).map_err(|_| FORM)?;
     Month::new(year, month).ok_or("is not a month: there are twelve in a year")
@@ -40,7 +40,7 @@ pub fn format_month(month: Month) -> String {
 /// Reads a time. Fractions of a millisecond are dropped.
 pub fn parse_stamp(seconds: i64, nanos: i32) -> Result<Stamp, Problem> {
     let seconds = u64::try_from(seconds).map_err(|_| "is before 1970")?;
-    if seconds > MAX_SECONDS {
+    if seconds > MAX_TIMESTAMP_SECONDS {
         return Err("is after the year 9999");
     }
     match u32::try_from(nanos) {
@@ -51,7 +51,7 @@ pub fn parse_stamp(seconds: i64, nanos: i32) -> Result<Stamp, Problem> {
 
 /// Writes a time. A time after the year 9999 is written as the last possible one.
 pub fn stamp_to_proto(stamp: Stamp) -> Timestamp {
-    let ms = stamp.0.min(MAX_SECONDS * 1000 + 999);
+    let ms = stamp.0.min(MAX_TIMESTAMP_SECONDS * 1000 + 999);
     Timestamp { seconds: (ms / 1000) as i64, nanos: (ms % 1000) as i32 * 1_000_000 }
 }
 
@@ -63,9 +63,9 @@ pub fn parse_day(text: &str) -> Result<Day, Problem> {
     }
     let (year, rest) = text.split_once('-').ok_or(FORM)?;
     let (month, date) = rest.split_once('-').ok_or(FORM)?;
-    let year = digits(year, 4, FORM)?;
-    let month = digits(month, 2, FORM)?;
-    let date = digits(date, 2, FORM)?;
+    let year = parse_exact_digits(year, 4, FORM)?;
+    let month = parse_exact_digits(month, 2, FORM)?;
+    let date = parse_exact_digits(date, 2, FORM)?;
     let month = u8::try_from(month).map_err(|_| FORM)?;
     let date = u8::try_from(date).map_err(|_| FORM)?;
     Day::new(u16::try_from(year).map_err(|_| FORM)?, month, date)

@@ -91,7 +91,7 @@ fn server_config(own: &KeyPair, client: Option<&KeyPair>) -> ServerConfig {
             .expect("a verifier")
     });
     let key = PrivateKeyDer::from_pem_file(&own.key_file).expect("a key");
-    let builder = ServerConfig::builder_with_provider(program::tls::fast_provider())
+    let builder = ServerConfig::builder_with_provider(program::tls::provider_without_p384())
         .with_safe_default_protocol_versions();
     let builder = builder.expect("ring supports TLS").with_client_cert_verifier(verifier);
     builder.with_single_cert(vec![certificate(own)], key).expect("the key fits")

@@ -36,7 +36,8 @@ pub fn is_out_of_work(insurance: Insurance, status: Status) -> bool {
     insurance == Insurance::Employee && matches!(status, Status::Stopped | Status::Arrears)
 }
 
-/// True if a row has an insurance as stopped in another area. A late file cannot say whether the person has moved there.
+/// True if a row has an insurance as stopped in another area. A late file cannot say whether the person has
+/// moved there.
 fn is_stopped_elsewhere(row: &Entry, insurance: &Entry) -> bool {
     row.status == Status::Stopped && row.insurance == insurance.insurance && row.area != insurance.area
 }

@@ -112,12 +112,12 @@ impl Replacements {
 mod tests {
     use super::*;
     use node::raft::consensus::Role;
-    use node::raft::{Eligibility, Member};
+    use node::raft::{AutopilotEligibility, Member};
 
     /// The status of a leader that replaces voter 3 by a learner. Only node 4 may vote.
     fn replacing_by(learner: NodeId) -> RaftStatus {
         let eligibility =
-            Some(Eligibility { lead_priority: 0, replace_after_ms: 60_000, steady_for_ms: 60_000 });
+            Some(AutopilotEligibility { lead_priority: 0, replace_after_ms: 60_000, steady_for_ms: 60_000 });
         RaftStatus {
             node: 1,
             role: Role::Leader,

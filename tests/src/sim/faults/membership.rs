@@ -5,7 +5,7 @@ use crate::note;
 use crate::sim::actions::FaultAction;
 use crate::sim::coverage::{FaultEffect, Phase};
 use crate::sim::machine::CrashKind;
-use node::raft::{Instance, NodeId};
+use node::raft::{DataDirId, NodeId};
 use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use std::sync::Arc;
@@ -75,7 +75,7 @@ impl FaultInjector {
             let old_leader = consensus.clone();
             let change = machine.run(async move {
                 match action {
-                    FaultAction::Add if member.instance == Instance::default() => {
+                    FaultAction::Add if member.instance == DataDirId::default() => {
                         Err("it was never up".into())
                     }
                     FaultAction::Add => consensus.add_learner(target, member, &consensus.status()).await,

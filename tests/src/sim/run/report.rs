@@ -15,7 +15,7 @@ use ledger::digest::Digest;
 use node::Node;
 use node::raft::NodeId;
 use std::sync::atomic::Ordering;
-use testbed::checker::{self, NamedEntries, ReadTime};
+use testbed::checker::{self, NamedEntries, TimedRead};
 use testbed::history::Attempt;
 
 /// The page size when whole journals are read again. It is small, so that there are many pages.
@@ -124,10 +124,10 @@ impl Simulation {
         for (number, stream) in self.streams.lock().iter().enumerate() {
             let name = format!("watcher {number}");
             let expected = &entries[..entries.partition_point(|entry| entry.index < stream.next)];
-            findings.add("streams", checker::stream_in_order(&name, &stream.entries));
+            findings.add("streams", checker::check_stream_in_order(&name, &stream.entries));
             let watched = NamedEntries { name: &name, entries: &stream.entries };
             let logged = NamedEntries { name: "the log", entries: expected };
-            findings.add("streams", checker::streams_equal(watched, logged, 1));
+            findings.add("streams", checker::check_streams_equal(watched, logged, 1));
         }
     }
 
@@ -199,8 +199,8 @@ impl Simulation {
 
 /// Checks that the history is linearizable, and that each transaction took effect exactly once.
 fn check_history(history: &SimHistory, entries: &[Entry], findings: &mut Findings<'_>) {
-    let read_times: Vec<ReadTime> = history.reads.iter().map(|read| read.time).collect();
-    findings.add("real time", checker::real_time(&history.ops, &read_times));
-    findings.add("once", checker::acknowledged_once(&history.ops, entries));
-    findings.add("once", checker::only_client_requests(&history.ops, entries));
+    let read_times: Vec<TimedRead> = history.reads.iter().map(|read| read.time).collect();
+    findings.add("real time", checker::check_real_time_order(&history.ops, &read_times));
+    findings.add("once", checker::check_acknowledged_once(&history.ops, entries));
+    findings.add("once", checker::check_only_client_requests(&history.ops, entries));
 }

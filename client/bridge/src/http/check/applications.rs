@@ -1,6 +1,6 @@
 //! Examines the rules that only applications have: floors, areas and blocks.
 
-use super::{AMOUNT, Examination, TestAccount};
+use super::{Examination, TEST_AMOUNT_FEN, TestAccount};
 use crate::call::Action;
 use crate::error::Result;
 use crate::http::book::{Call, Decision};
@@ -33,7 +33,7 @@ impl Examination<'_> {
         let fault =
             message!("/freeze accepts an application that names another area than that of the account");
         let declined = Decision::Refused(DeclineReason::Other);
-        self.expect_no_change(&self.application(AMOUNT, Some(other)), declined, fault).await?;
+        self.expect_no_change(&self.application(TEST_AMOUNT_FEN, Some(other)), declined, fault).await?;
         self.findings.push(tr!("areas: an application for another area is declined"));
         Ok(())
     }
@@ -91,10 +91,10 @@ impl Examination<'_> {
             }
         }
         let spent = closed.figures.spent;
-        closed.set_figures(0, spent - AMOUNT).await?;
+        closed.set_figures(0, spent - TEST_AMOUNT_FEN).await?;
         let blocked = Decision::Refused(DeclineReason::AccountBlocked);
         let fault = message!("/freeze accepts an application: does the book read `is_application`?");
-        closed.expect_no_change(&closed.application(AMOUNT, account.area), blocked, fault).await?;
+        closed.expect_no_change(&closed.application(TEST_AMOUNT_FEN, account.area), blocked, fault).await?;
         closed.set_figures(0, spent).await?;
         self.faults
             .extend(closed.faults.into_iter().map(|fault| message!("in the closed account: {}", fault)));

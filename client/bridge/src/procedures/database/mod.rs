@@ -221,11 +221,11 @@ impl Connection {
     /// Runs a statement, with a bound parameter for each `?`.
     pub async fn query(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Vec<Row>> {
         let limit = self.timeout;
-        let outcome = match self.start().await? {
+        let outcome = match self.start_statement().await? {
             Driver::Postgresql(driver) => tokio::time::timeout(limit, driver.query(sql, parameters)).await,
             Driver::Mysql(driver) => tokio::time::timeout(limit, driver.query(sql, parameters)).await,
         };
-        self.finish(outcome.ok()).await
+        self.finish_statement(outcome.ok()).await
     }
 
     /// Runs a statement that returns one row.
@@ -239,17 +239,17 @@ impl Connection {
     /// Runs a statement without parameters, or a whole file as the database's own client would.
     pub async fn script(&mut self, sql: &str) -> Result<()> {
         let limit = self.timeout;
-        let outcome = match self.start().await? {
+        let outcome = match self.start_statement().await? {
             Driver::Postgresql(driver) => tokio::time::timeout(limit, driver.script(sql)).await,
             Driver::Mysql(driver) => tokio::time::timeout(limit, driver.script(sql)).await,
         };
-        self.finish(outcome.ok()).await
+        self.finish_statement(outcome.ok()).await
     }
 
     /// Returns the driver for a new statement, unless the last one was left unfinished.
-    async fn start(&mut self) -> Result<&mut Driver> {
+    async fn start_statement(&mut self) -> Result<&mut Driver> {
         if self.is_running {
-            self.give_up().await;
+            self.cancel_and_close().await;
         }
         self.is_running = self.driver.is_some();
         self.driver
@@ -258,10 +258,10 @@ impl Connection {
     }
 
     /// Takes the outcome of a statement. There is none after a timeout.
-    async fn finish<T>(&mut self, outcome: Option<Outcome<T>>) -> Result<T> {
+    async fn finish_statement<T>(&mut self, outcome: Option<Outcome<T>>) -> Result<T> {
         let outcome = outcome.unwrap_or_else(|| Err(Failure::Unanswered(no_answer(self.timeout))));
         if matches!(outcome, Err(Failure::Unanswered(_))) {
-            self.give_up().await;
+            self.cancel_and_close().await;
         }
         self.is_running = false;
         Ok(outcome?)
@@ -269,7 +269,7 @@ impl Connection {
 
     /// Cancels the running statement, and closes the connection. A pooler forwards the cancellation only in
     /// this order.
-    async fn give_up(&mut self) {
+    async fn cancel_and_close(&mut self) {
         self.canceller.cancel().await;
         self.driver = None;
         self.is_running = false;

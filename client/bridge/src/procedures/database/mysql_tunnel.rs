@@ -25,10 +25,10 @@ const TLS_REQUEST_BYTES: usize = 32;
 const GREETING_TLS_OFFSET: usize = 15;
 const MAX_LOGIN_BYTES: usize = 1 << 16;
 /// The first bytes of the server's packets.
-const OK: u8 = 0x00;
-const ERROR: u8 = 0xff;
+const OK_PACKET_HEADER: u8 = 0x00;
+const ERROR_PACKET_HEADER: u8 = 0xff;
 /// The packet by which `caching_sha2_password` announces an OK. The client does not answer it.
-const FAST_LOGIN: [u8; 2] = [0x01, 0x03];
+const FAST_AUTH_PACKET: [u8; 2] = [0x01, 0x03];
 
 struct Packet {
     number: u8,
@@ -95,16 +95,16 @@ impl TunnelListener {
         let mut server = TcpStream::connect((host, port)).await.map_err(io_error)?;
         server.set_nodelay(true).map_err(io_error)?;
         let greeting = read(&mut server).await.map_err(io_error)?;
-        let is_refusal = greeting.payload.first() == Some(&ERROR);
+        let is_refusal = greeting.payload.first() == Some(&ERROR_PACKET_HEADER);
         if !is_refusal && !offers_tls(&greeting.payload) {
-            return Err(database_error(program::tls::no_tls()));
+            return Err(database_error(program::tls::no_tls_message()));
         }
         write(&mut driver, greeting.number, &greeting.payload).await.map_err(io_error)?;
         if is_refusal {
             return Ok(None);
         }
         let server = log_in(&mut driver, server, host, tls).await.map_err(io_error)?;
-        Ok(Some(tokio::spawn(carry(driver, server)).abort_handle()))
+        Ok(Some(tokio::spawn(relay_traffic(driver, server)).abort_handle()))
     }
 }
 
@@ -126,10 +126,10 @@ async fn log_in(
     loop {
         let answer = read(&mut server).await?;
         write(driver, answer.number.wrapping_sub(1), &answer.payload).await?;
-        if matches!(answer.payload.first(), Some(&(OK | ERROR))) {
+        if matches!(answer.payload.first(), Some(&(OK_PACKET_HEADER | ERROR_PACKET_HEADER))) {
             return Ok(server);
         }
-        if answer.payload != FAST_LOGIN {
+        if answer.payload != FAST_AUTH_PACKET {
             let request = read(driver).await?;
             write(&mut server, request.number.wrapping_add(1), &request.payload).await?;
         }
@@ -137,7 +137,7 @@ async fn log_in(
 }
 
 /// Copies bytes until one side ends. The driver then finds its socket closed, and reports that.
-async fn carry(mut driver: UnixStream, server: impl AsyncRead + AsyncWrite) {
+async fn relay_traffic(mut driver: UnixStream, server: impl AsyncRead + AsyncWrite) {
     let (mut from_driver, mut to_driver) = driver.split();
     let (mut from_server, mut to_server) = split(server);
     tokio::select! {

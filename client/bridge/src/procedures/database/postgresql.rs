@@ -59,7 +59,7 @@ fn failure(error: tokio_postgres::Error) -> Failure {
 fn connect_error(error: tokio_postgres::Error) -> BridgeError {
     let words = with_causes(&error);
     if words.ends_with("server does not support TLS") {
-        database_error(program::tls::no_tls())
+        database_error(program::tls::no_tls_message())
     } else if words.contains("authentication error: unsupported") {
         database_error(words).next(supported_servers_advice())
     } else {
@@ -70,7 +70,7 @@ fn connect_error(error: tokio_postgres::Error) -> BridgeError {
 /// The statements that set a transaction's limits. They let the server end the transaction of a bridge that
 /// hangs and, from version 14 on Linux, the statement of a bridge that has died. They also force synchronous
 /// commits, so a freeze is on disk before it is funded.
-fn limits(timeout: Duration) -> String {
+fn timeout_settings_sql(timeout: Duration) -> String {
     let milliseconds = timeout.as_millis();
     format!(
         "SET LOCAL statement_timeout = {milliseconds}; SET LOCAL idle_in_transaction_session_timeout = {milliseconds}; \
@@ -132,7 +132,7 @@ impl PostgresqlDriver {
         Ok(PostgresqlDriver {
             client,
             task,
-            limits: limits(settings.timeout()),
+            limits: timeout_settings_sql(settings.timeout()),
             in_transaction: false,
             has_unicode,
         })

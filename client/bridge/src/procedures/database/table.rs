@@ -98,7 +98,7 @@ fn escape_json(json: &str) -> String {
     escaped
 }
 
-fn keys(keys: &[&str]) -> std::vec::IntoIter<Value> {
+fn key_rows(keys: &[&str]) -> std::vec::IntoIter<Value> {
     keys.iter().map(|key| Value::Array(vec![(*key).into()])).collect::<Vec<_>>().into_iter()
 }
 
@@ -108,7 +108,7 @@ impl Table {
         name
     }
 
-    fn names(&self, prefix: &str) -> String {
+    fn column_list(&self, prefix: &str) -> String {
         self.columns.iter().map(|(name, _)| format!("{prefix}{name}")).collect::<Vec<_>>().join(", ")
     }
 
@@ -125,7 +125,7 @@ impl Table {
         if !database.has_unicode {
             rows.iter_mut().for_each(|row| self.escape(row));
         }
-        let begin = format!("INSERT INTO {} ({})", self.name, self.names(""));
+        let begin = format!("INSERT INTO {} ({})", self.name, self.column_list(""));
         if database.dialect() == Dialect::Postgresql {
             let values =
                 self.columns.iter().enumerate().map(|(position, (_, column))| input_value(position, *column));
@@ -174,7 +174,7 @@ impl Table {
         let InputKeys { source, value } = input_keys(database.dialect());
         let table = self.name;
         let key = self.key_column();
-        let names = self.names("kept.");
+        let names = self.column_list("kept.");
         // Both queries force one index lookup per key, because the planner's statistics may be stale for a
         // growing table.
         let sql = match database.dialect() {
@@ -185,7 +185,7 @@ impl Table {
                 "SELECT {names} FROM {source} STRAIGHT_JOIN {table} AS kept FORCE INDEX (PRIMARY) ON kept.{key} = {value}"
             ),
         };
-        run(database, &sql, keys(wanted)).await
+        run(database, &sql, key_rows(wanted)).await
     }
 
     /// Deletes the rows that have one of these values in the first column.
@@ -201,6 +201,6 @@ impl Table {
                 format!("DELETE kept FROM {source} STRAIGHT_JOIN {table} AS kept ON kept.{key} = {value}")
             }
         };
-        run(database, &sql, keys(unwanted)).await.map(drop)
+        run(database, &sql, key_rows(unwanted)).await.map(drop)
     }
 }

@@ -2,7 +2,7 @@
 //! alone.
 
 use super::open;
-use crate::kinds::{ALL, COMMON};
+use crate::kinds::{ALL, COMMON_COLUMNS};
 use rust_xlsxwriter::{Format, Workbook, Worksheet};
 use spreadsheet::Kind;
 use spreadsheet::sheet::{Column, ColumnType};
@@ -20,8 +20,13 @@ impl Sample {
     /// first.
     fn new(kind: &'static Kind<'static>, keys: &[u32]) -> Sample {
         let is_other_key = |column: &Column| kind.key.iter().any(|names| names[1..].contains(&column.en));
-        let columns: Vec<Column> =
-            kind.columns.iter().chain(&COMMON[..2]).copied().filter(|column| !is_other_key(column)).collect();
+        let columns: Vec<Column> = kind
+            .columns
+            .iter()
+            .chain(&COMMON_COLUMNS[..2])
+            .copied()
+            .filter(|column| !is_other_key(column))
+            .collect();
         let cell = |column: &Column, key: u32| match column.kind {
             _ if column.en == "vali_flag" => "1".to_owned(),
             ColumnType::Document => format!("TEST-{key}"),
@@ -193,7 +198,7 @@ fn unread_columns_hide_nothing(two: &Sample) {
 }
 
 fn no_rounded_id_is_read(two: &Sample) {
-    let is_former = |column: &Column| column.en == crate::kinds::FORMER.number;
+    let is_former = |column: &Column| column.en == crate::kinds::FORMER_DOCUMENT_COLUMNS.number;
     for column in [two.of_type(ColumnType::Id), two.of_type(ColumnType::Document)].concat() {
         // A former document that cannot be read must hold back the person's other rows, so the update reads
         // it itself.

@@ -7,7 +7,7 @@ mod spent;
 use super::{AccountsArgs, fen, total};
 use crate::cli_error::{CliError, Exit};
 use crate::person_key::{self, KeyArgs};
-use crate::progress::{RowProgress, Terminal};
+use crate::progress::{RowProgress, TerminalObserver};
 use crate::show::{self, Output};
 use client::{Client, PostingKind};
 use comfy_table::Cell;
@@ -22,7 +22,7 @@ use std::path::PathBuf;
 use uuid::Uuid;
 
 /// The line number for rows from the ledger. It sorts them before the rows of the book about the same person.
-const LEDGER_LINE: u64 = 0;
+const LEDGER_ROW_LINE_NUMBER: u64 = 0;
 
 const COLUMNS_HELP: &str = "\
 The file for --theirs has these columns, in any order, with these names or the usual Chinese ones.
@@ -98,7 +98,7 @@ struct SortRow {
 
 /// Splits a person's sorted rows into the sum of the ledger rows, if any, and the book rows.
 fn split_sides(rows: &[SortRow]) -> (Option<i128>, &[SortRow]) {
-    let (ledger, book) = rows.split_at(rows.partition_point(|row| row.line == LEDGER_LINE));
+    let (ledger, book) = rows.split_at(rows.partition_point(|row| row.line == LEDGER_ROW_LINE_NUMBER));
     (sum(ledger), book)
 }
 
@@ -125,7 +125,7 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
     if let Some(key) = &key {
         person_key::check(key, &client).await?;
     }
-    let book = Table::open(&args.theirs, &kinds::BOOK, TableOptions::for_lookups(key), &Terminal)?;
+    let book = Table::open(&args.theirs, &kinds::BOOK, TableOptions::for_lookups(key), &TerminalObserver)?;
     let mut rows = book.rows()?;
     let is_externally_held = client.province(scope.province()).await?.value.accounts_outside;
     spent::require_column(&rows, &scope, is_externally_held)?;
@@ -155,7 +155,7 @@ pub async fn run(target: &AccountsArgs, args: &CompareArgs) -> Result<Exit, CliE
         differences: Default::default(),
         spent: None,
     };
-    comparison.add_book(&mut rows, column, &mut sorter)?;
+    comparison.add_book_rows(&mut rows, column, &mut sorter)?;
     let mut sorted = sorter.into_sorted()?;
     while let Some(rows) = sorted.next_group(|row| row.person)? {
         comparison.add_person(&rows);
@@ -184,7 +184,7 @@ async fn add_ledger(
     let mut add = |person: &str, fen: i128| {
         let read = person.parse::<Uuid>().ok().zip(i64::try_from(fen).ok());
         let (person, fen) = read.ok_or_else(super::not_understood)?;
-        sorter.add(SortRow { person: person.into_bytes(), line: LEDGER_LINE, fen })
+        sorter.add(SortRow { person: person.into_bytes(), line: LEDGER_ROW_LINE_NUMBER, fen })
     };
     let mut accounts = client.accounts(scope.keeper()).await?;
     let listed_index = accounts.index();
@@ -214,7 +214,7 @@ async fn add_ledger(
 }
 
 impl Comparison {
-    fn add_book(
+    fn add_book_rows(
         &mut self,
         rows: &mut Rows,
         column: &str,
@@ -336,7 +336,7 @@ impl Comparison {
         }
         if let Some(SpentSums { spent, differences }) = &self.spent {
             sums["spent"] = json!({ "book": yuan::text(spent.book), "ledger": yuan::text(spent.ledger) });
-            sums[spent::DIFFERENCE] = json!(differences);
+            sums[spent::DIFFERENCE_NAME] = json!(differences);
         }
         show::line(json!({ "sums": sums }));
     }

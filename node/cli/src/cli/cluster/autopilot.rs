@@ -73,7 +73,7 @@ impl Operator {
     }
 
     /// Transfers the lost node's entry in the autopilot's `may_vote` list, if it has one, to the new node.
-    pub(super) async fn transfer_eligibility(&self, lost: u64, new: u64) -> Result<(), CliError> {
+    pub(super) async fn transfer_voter_eligibility(&self, lost: u64, new: u64) -> Result<(), CliError> {
         let Some(mut settings) = self.node.status().await?.autopilot else { return Ok(()) };
         settings.may_vote.retain(|eligible| eligible.node != new);
         let Some(eligible) = settings.may_vote.iter_mut().find(|eligible| eligible.node == lost) else {

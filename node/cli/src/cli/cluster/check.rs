@@ -46,10 +46,10 @@ pub(super) async fn run(args: CheckArgs) -> Result<(), CliError> {
         return Err(CliError::new(Exit::NotFound, tr!("no node at these addresses is in a cluster"))
             .next("gongji status"));
     }
-    let known = join_all(args.nodes.addresses.iter().map(|address| describe(&first, address))).await;
+    let known = join_all(args.nodes.addresses.iter().map(|address| fetch_server_info(&first, address))).await;
     let mut nodes: Vec<_> = known.into_iter().flatten().collect();
     for IntendedMember { member, .. } in &intended {
-        let (node, info) = describe(&first, &first.with_same_scheme(&member.api_address)).await?;
+        let (node, info) = fetch_server_info(&first, &first.with_same_scheme(&member.api_address)).await?;
         if info.node != member.node {
             let message = tr!(
                 "node {found} answers at {address}, and not {node}",
@@ -99,7 +99,10 @@ pub(super) async fn run(args: CheckArgs) -> Result<(), CliError> {
     Ok(())
 }
 
-async fn describe(like: &Connection, address: &str) -> Result<(Connection, ServerInfoResponse), CliError> {
+async fn fetch_server_info(
+    like: &Connection,
+    address: &str,
+) -> Result<(Connection, ServerInfoResponse), CliError> {
     let node = connect_to_node(address, like.keyring.as_ref(), &Purpose::Operate).await?;
     let info = node.server_info("check").await?;
     Ok((node, info))

@@ -23,7 +23,7 @@ pub(super) async fn run(
     output: Output,
 ) -> Result<(), CliError> {
     let operator = Operator::connect(nodes).await?;
-    let (reply, voting) = form(&operator, voters).await?;
+    let (reply, voting) = form_cluster(&operator, voters).await?;
     let mut missing = Vec::new();
     for member in voters.iter().chain(learners).filter(|member| !voting.contains(&member.node)) {
         if let Err(error) = add(&operator, member, voters.contains(member)).await {
@@ -55,7 +55,10 @@ pub(super) async fn run(
 
 /// Forms the cluster, unless it has these voters already, or is a restored cluster with some of them. Returns
 /// the response and the ids of the current voters.
-async fn form(operator: &Operator, voters: &[Member]) -> Result<(v1::InitResponse, BTreeSet<u64>), CliError> {
+async fn form_cluster(
+    operator: &Operator,
+    voters: &[Member],
+) -> Result<(v1::InitResponse, BTreeSet<u64>), CliError> {
     let wanted: BTreeSet<u64> = voters.iter().map(|member| member.node).collect();
     let request = v1::InitRequest { voters: voters.to_vec(), ..Default::default() };
     let refusal = match operator.node.cluster().init(request).await {

@@ -42,7 +42,7 @@ pub fn run(files: &[PathBuf], first: &FirstNode) -> Result<Exit, CliError> {
         import.decide()?;
         let mut earlier: Vec<Restore> = exports.iter().filter_map(|export| export.restore).collect();
         earlier.dedup();
-        Restore::write_earlier(&earlier, &first.data_dir).map_err(from_fault)?;
+        Restore::write_earlier_restores(&earlier, &first.data_dir).map_err(from_fault)?;
         // The last entries of an export may have no lines.
         Ok(LogId { index: last.until, ..import.log() })
     })?;
@@ -138,7 +138,7 @@ impl Import<'_> {
         let answers =
             self.state.apply(Entry { log: self.log(), membership: None, batch }).map_err(from_fault)?;
         for line in std::mem::take(&mut self.lines) {
-            let actual = outcome(&answers[line.place as usize]);
+            let actual = outcome_json(&answers[line.place as usize]);
             let expected = json!({ "outcome": line.outcome, "events": line.events.unwrap_or_default() });
             if !contains_all(&actual, &expected) {
                 let message = tr!("this version decides {}-{} in another way", self.index, line.place);
@@ -161,10 +161,10 @@ fn sender(field: &Value) -> Result<Option<Sender>, Malformed> {
 }
 
 /// An outcome in the form of the export. A refusal changes nothing, so its reason does not matter.
-fn outcome(answer: &Answer) -> Value {
+fn outcome_json(answer: &Answer) -> Value {
     let result = wire::answer_to_proto(RequestId([0; 16]), answer);
     let outcome = if matches!(answer.outcome, Outcome::Done(_)) { "OUTCOME_DONE" } else { "OUTCOME_REFUSED" };
-    json!({ "outcome": outcome, "events": result.events.iter().map(json::without_defaults).collect::<Vec<_>>() })
+    json!({ "outcome": outcome, "events": result.events.iter().map(json::to_json_without_defaults).collect::<Vec<_>>() })
 }
 
 /// True if everything in `expected` is also in `actual`. Events may have gained fields since the export.

@@ -6,7 +6,7 @@ use crate::show::format_stamp;
 use client::{Caller, Decision, Entry, Outcome, Refused, v1};
 use ledger::Stamp;
 use node::wire::json::Malformed;
-use program::i18n::relayed::FIELD;
+use program::i18n::relayed::FIELD_ERROR_TEXTS;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -88,10 +88,13 @@ pub fn lines<'a>(
     let stamp = format_stamp(Stamp(u64::try_from(ms).unwrap_or(u64::MAX)));
     let mut text = String::new();
     for (place, decision) in entry.decisions.iter().enumerate() {
-        let line = line(decision, by).ok_or_else(|| incomplete(entry.index, place))?;
-        let seals =
-            if place == 0 { entry.seals.iter().map(json::without_defaults).collect() } else { Vec::new() };
-        let sender = sender(line.place).map(json::without_defaults).unwrap_or_default();
+        let line = line(decision, by).ok_or_else(|| missing_request_error(entry.index, place))?;
+        let seals = if place == 0 {
+            entry.seals.iter().map(json::to_json_without_defaults).collect()
+        } else {
+            Vec::new()
+        };
+        let sender = sender(line.place).map(json::to_json_without_defaults).unwrap_or_default();
         text += &format!("{}\n", json!(ExportLine { stamp: stamp.clone(), sender, seals, ..line }));
     }
     Ok(text)
@@ -100,7 +103,7 @@ pub fn lines<'a>(
 /// Describes a decision. Returns none if the node has left out a part of it.
 fn line(decision: &Decision, by: Selection) -> Option<ExportLine> {
     let transaction = match &decision.transaction {
-        Some(transaction) => json::without_defaults(transaction),
+        Some(transaction) => json::to_json_without_defaults(transaction),
         // An export by party has only the events of node transactions.
         None if by == Selection::Party && decision.caller == Caller::Node => Value::Null,
         None => return None,
@@ -111,7 +114,7 @@ fn line(decision: &Decision, by: Selection) -> Option<ExportLine> {
             index: success.index.to_string(),
             place: success.place,
             outcome: "OUTCOME_DONE".into(),
-            events: Some(success.events.iter().map(json::without_defaults).collect()),
+            events: Some(success.events.iter().map(json::to_json_without_defaults).collect()),
             ..line
         },
         Outcome::Refused(refused) => ExportLine {
@@ -125,7 +128,7 @@ fn line(decision: &Decision, by: Selection) -> Option<ExportLine> {
     })
 }
 
-fn incomplete(index: u64, place: usize) -> CliError {
+fn missing_request_error(index: u64, place: usize) -> CliError {
     CliError::new(
         Exit::WrongCluster,
         tr!("the node does not send the request of {index}-{place}", index, place),
@@ -222,7 +225,7 @@ pub fn read<E: Into<LineError>>(
         }
         visit(line).map_err(|error| match error.into() {
             LineError::Malformed(cause) => {
-                not_an_export(format!("{} {}", cause.field, FIELD.translate(&cause.problem)))
+                not_an_export(format!("{} {}", cause.field, FIELD_ERROR_TEXTS.translate(&cause.problem)))
             }
             LineError::Other(error) => error,
         })?;

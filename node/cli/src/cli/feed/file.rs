@@ -82,7 +82,7 @@ impl Cursor {
             let message = tr!("{place} goes on at index {next}", path.display(), next);
             return Err(CliError::usage(message).next(tr!("leave out --from")));
         }
-        if tail(file, self.bytes).ok().as_ref() != Some(&self.tail) {
+        if tail_hash(file, self.bytes).ok().as_ref() != Some(&self.tail) {
             return Err(cannot_continue(path, tr!("it was changed, moved or cut off"), next));
         }
         Ok(())
@@ -157,7 +157,7 @@ impl FeedFile {
 
     /// Syncs the file, and then moves the cursor.
     pub fn sync(&mut self) -> Result<(), CliError> {
-        let tail = self.file.sync_data().and_then(|()| tail(&self.file, self.cursor.bytes));
+        let tail = self.file.sync_data().and_then(|()| tail_hash(&self.file, self.cursor.bytes));
         self.cursor.tail = tail.map_err(|error| write_error(&self.path, &error))?;
         let text = serde_json::to_string(&self.cursor)
             .expect("a cursor of numbers and strings can always be serialised")
@@ -191,7 +191,7 @@ fn cannot_continue(path: &Path, cause: String, next: u64) -> CliError {
 }
 
 /// The hash of the last bytes before an offset.
-fn tail(file: &File, end: u64) -> io::Result<String> {
+fn tail_hash(file: &File, end: u64) -> io::Result<String> {
     let mut bytes = vec![0; end.min(TAIL_BYTES) as usize];
     file.read_exact_at(&mut bytes, end.saturating_sub(TAIL_BYTES))?;
     Ok(blake3::hash(&bytes).to_string())

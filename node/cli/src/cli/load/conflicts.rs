@@ -2,7 +2,7 @@
 
 use crate::cli_error::{CliError, Exit};
 use crate::connect::{Nodes, connect};
-use crate::progress::Terminal;
+use crate::progress::TerminalObserver;
 use crate::show::{self, Output};
 use client::Caller;
 use client::trust::Purpose;
@@ -29,7 +29,8 @@ pub struct ConflictsArgs {
 }
 
 pub async fn run(args: &ConflictsArgs) -> Result<Exit, CliError> {
-    let table = Table::open(&args.file, &kinds::CONFLICTS, TableOptions::for_lookups(None), &Terminal)?;
+    let table =
+        Table::open(&args.file, &kinds::CONFLICTS, TableOptions::for_lookups(None), &TerminalObserver)?;
     let node = connect(&args.nodes, Purpose::Caller(Caller::National)).await?;
     let info = node.ledger_info("load", &args.nodes, DEADLINE).await?;
     let client = args.nodes.client()?.acting_as(Caller::National).within(DEADLINE);

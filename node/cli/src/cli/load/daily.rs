@@ -101,7 +101,7 @@ fn is_transient_error(error: &CliError) -> bool {
 async fn load_pending(folder: &Folder, loader: &Loader, reporter: &Reporter) -> Result<Exit, CliError> {
     let restore = reporter.restore().await?.value;
     if let Some(restore) = &restore {
-        let losses = reporter.open_losses(restore);
+        let losses = reporter.unreported_losses(restore);
         folder.requeue_lost(losses)?;
         if folder.has_lost_exports(losses)? && reporter.awaits_bills(restore).await? {
             show::line(tr!(
@@ -114,7 +114,7 @@ async fn load_pending(folder: &Folder, loader: &Loader, reporter: &Reporter) -> 
         folder.pending()?.into_iter().partition(|export| export.table == ExportTable::Book);
     let exit = load_each(&tables, folder, loader, reporter).await?;
     let has_repeated = match &restore {
-        Some(restore) => !folder.has_lost_exports(reporter.open_losses(restore))?,
+        Some(restore) => !folder.has_lost_exports(reporter.unreported_losses(restore))?,
         None => !tables.is_empty(),
     };
     if has_repeated {
@@ -141,7 +141,7 @@ async fn load_each(
             Verdict::Failed => {}
             // A load reports its own success, and a comparison does not.
             Verdict::Agrees => {
-                reporter.report_agreement().await?;
+                reporter.report_book_matches().await?;
                 show::line(tr!("{name} agrees with the ledger", name));
             }
             Verdict::Loaded { rows, skipped, rejected } => {
@@ -157,7 +157,7 @@ async fn load_each(
                 }
             }
         }
-        for list in folder.file_finished_export(export, verdict == Verdict::Failed)? {
+        for list in folder.move_finished_export(export, verdict == Verdict::Failed)? {
             show::line(tr!("to review: {}", list.display()));
         }
     }

@@ -1,13 +1,15 @@
 //! `gongji load persons --update`: shows and sends the differences between an export and the ledger.
 
 use super::report::{Counts, show_load};
-use super::{LoadArgs, Options, Prepared};
+use super::{LoadArgs, Options, PreparedTable};
 use crate::cli::interrupted;
 use crate::cli_error::{CliError, Exit};
-use crate::progress::Terminal;
+use crate::progress::TerminalObserver;
 use crate::show::{self, Output};
 use comfy_table::Cell;
-use load::update::{Change, ChangedPerson, ExportRow, UnknownPersons, Update, UpdateReport, UpdateTally};
+use load::update::{
+    Change, ChangedPerson, ExportRow, UnknownPersonPolicy, Update, UpdateReport, UpdateTally,
+};
 use load::{RowSum, Table};
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};
@@ -32,10 +34,10 @@ pub struct UpdateArgs {
 }
 
 pub async fn run(args: &LoadArgs, options: &UpdateArgs, ids_out: Option<PathBuf>) -> Result<Exit, CliError> {
-    let Prepared { table, agency, _lock } =
+    let PreparedTable { table, agency, _lock } =
         args.prepare::<ExportRow>(&Options { ids_out, ..Options::default() }).await?;
     let Some(agency) = agency else {
-        let report = load::dry_run::<ExportRow>(&table, args.rejects.as_deref(), &Terminal)?;
+        let report = load::dry_run::<ExportRow>(&table, args.rejects.as_deref(), &TerminalObserver)?;
         return Ok(show_load(args, &table, &report));
     };
 
@@ -44,9 +46,9 @@ pub async fn run(args: &LoadArgs, options: &UpdateArgs, ids_out: Option<PathBuf>
     let update = Update {
         table: &table,
         agency: &agency,
-        unknown: if enrols { UnknownPersons::Enrol } else { UnknownPersons::LeaveOut },
+        unknown: if enrols { UnknownPersonPolicy::Enrol } else { UnknownPersonPolicy::LeaveOut },
         rejects: args.rejects.as_deref(),
-        observer: &Terminal,
+        observer: &TerminalObserver,
     };
     let report = tokio::select! {
         biased;

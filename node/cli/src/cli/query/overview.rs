@@ -3,14 +3,14 @@
 
 use super::records::Record;
 use super::{
-    GRANT, Listing, PAGE_ROWS, QueryResult, QueryRunner, RelationSide, What, columns, payment,
+    GRANT_COLUMNS, Listing, PAGE_ROWS, QueryResult, QueryRunner, QueryTarget, RelationSide, columns, payment,
     payments_table, person, rows, table,
 };
 use crate::cli_error::CliError;
 use crate::person_key::read_key;
 use crate::show;
 use gateway::PersonKey;
-use program::i18n::relayed::FIELD;
+use program::i18n::relayed::FIELD_ERROR_TEXTS;
 use proto::v1;
 use serde_json::{Map, Value, json};
 use std::io::{self, IsTerminal};
@@ -33,11 +33,11 @@ pub struct OverviewArgs {
     rows: u32,
 }
 
-const RELATION: [&str; 9] =
+const RELATION_COLUMNS: [&str; 9] =
     ["relation", "donor", "beneficiary", "kinship", "state", "limit", "used", "held", "unused"];
 /// Columns that are shown only if they have a value.
-const RELATION_RARE: [&str; 4] = ["returned", "lapses_at", "applications", "offers"];
-const ENDED: [&str; 9] = [
+const RARE_RELATION_COLUMNS: [&str; 4] = ["returned", "lapses_at", "applications", "offers"];
+const ENDED_RELATION_COLUMNS: [&str; 9] = [
     "relation",
     "donor",
     "beneficiary",
@@ -48,20 +48,21 @@ const ENDED: [&str; 9] = [
     "used",
     "returned",
 ];
-const SOURCE: [&str; 5] = ["relation", "donor", "kinship", "amount", "obstacle"];
-const STOPPED: [&str; 5] = ["relation", "beneficiary", "kinship", "unused", "obstacle"];
-const PAYMENT: [&str; 9] =
+const SOURCE_COLUMNS: [&str; 5] = ["relation", "donor", "kinship", "amount", "obstacle"];
+const STOPPED_RELATION_COLUMNS: [&str; 5] = ["relation", "beneficiary", "kinship", "unused", "obstacle"];
+const PAYMENT_COLUMNS: [&str; 9] =
     ["payment", "at", "institution", "amount", "own", "aid", "cash", "state", "obstacles"];
-pub(super) const AID: [&str; 6] = ["payment", "at", "beneficiary", "institution", "amount", "refunded"];
-const BOOKING: [&str; 6] = ["at", "kind", "credit_kind", "debit_reason", "amount", "reference"];
-const APPLICATION: [&str; 6] = ["application", "made_at", "relation", "amount", "state", "reason"];
+pub(super) const AID_COLUMNS: [&str; 6] =
+    ["payment", "at", "beneficiary", "institution", "amount", "refunded"];
+const BOOKING_COLUMNS: [&str; 6] = ["at", "kind", "credit_kind", "debit_reason", "amount", "reference"];
+const APPLICATION_COLUMNS: [&str; 6] = ["application", "made_at", "relation", "amount", "state", "reason"];
 
 /// With `--person-key`, reads an identity number from the standard input and fills in its id. Refuses an
 /// identity number in place of an id, so that it never reaches a node. Returns the key that it has used.
-pub(super) fn resolve_person(what: &mut What) -> Result<Option<PersonKey>, CliError> {
+pub(super) fn resolve_person(what: &mut QueryTarget) -> Result<Option<PersonKey>, CliError> {
     let mut used_key = None;
     let person = match what {
-        What::Overview(OverviewArgs { person, person_key: Some(key), .. }) => {
+        QueryTarget::Overview(OverviewArgs { person, person_key: Some(key), .. }) => {
             let key = read_key(key)?;
             if io::stdin().is_terminal() {
                 eprint!("{}", tr!("identity number: "));
@@ -77,17 +78,17 @@ pub(super) fn resolve_person(what: &mut What) -> Result<Option<PersonKey>, CliEr
             }
             person.insert(used_key.insert(key).id(&document).to_string())
         }
-        What::Overview(OverviewArgs { person: Some(person), .. })
-        | What::Record(Record::Person { person } | Record::Balances { person })
-        | What::Relations { person, .. }
-        | What::Bills { person, .. }
-        | What::History { person, .. }
-        | What::Grants { person } => person,
+        QueryTarget::Overview(OverviewArgs { person: Some(person), .. })
+        | QueryTarget::Record(Record::Person { person } | Record::Balances { person })
+        | QueryTarget::Relations { person, .. }
+        | QueryTarget::Bills { person, .. }
+        | QueryTarget::History { person, .. }
+        | QueryTarget::Grants { person } => person,
         _ => return Ok(None),
     };
     node::wire::person_from_proto("person", person).map(|_| used_key).map_err(|error| {
         CliError::usage(tr!("this is not the id of a person"))
-            .because(FIELD.translate(&error.problem))
+            .because(FIELD_ERROR_TEXTS.translate(&error.problem))
             .next("gongji query overview --person-key FILE")
     })
 }
@@ -122,8 +123,8 @@ pub(super) async fn relations(
         }
     }
     let [present, ended] = lists;
-    let mut rendered = table(&present, &columns(&present, &RELATION, &RELATION_RARE));
-    rendered += &section(&tr!("Relations that have ended"), &ended, &ENDED);
+    let mut rendered = table(&present, &columns(&present, &RELATION_COLUMNS, &RARE_RELATION_COLUMNS));
+    rendered += &section(&tr!("Relations that have ended"), &ended, &ENDED_RELATION_COLUMNS);
     if ended.iter().any(|relation| relation["release_cause"] == "RELEASE_CAUSE_DEATH") {
         rendered += "\n";
         rendered += &tr!("a relation stays ended when the registration of a death is revoked");
@@ -191,15 +192,15 @@ fn text(overview: &Value, relations: &str, policy: &Value) -> String {
     let parts = parts_of(owner["person"].as_str().unwrap_or_default(), list("aid"));
     [
         person::headline(owner, spendable, policy),
-        section(&tr!("Sources, in the order of deduction"), &sources, &SOURCE),
+        section(&tr!("Sources, in the order of deduction"), &sources, &SOURCE_COLUMNS),
         format!("\n\n{}", person::record(owner)),
         format!("\n\n{}\n{relations}", tr!("Relations")),
-        section(&tr!("Aid for relatives that cannot pay now"), &stopped, &STOPPED),
-        payments_section(&tr!("Payments for the person"), &payments, &PAYMENT),
-        payments_section(&tr!("Paid for relatives"), &parts, &AID),
-        section(&tr!("Added to quotas"), list("grants"), &GRANT),
-        section(&tr!("Applications for quota"), list("applications"), &APPLICATION),
-        section(&tr!("Credits with a reference, and debits"), list("bookings"), &BOOKING),
+        section(&tr!("Aid for relatives that cannot pay now"), &stopped, &STOPPED_RELATION_COLUMNS),
+        payments_section(&tr!("Payments for the person"), &payments, &PAYMENT_COLUMNS),
+        payments_section(&tr!("Paid for relatives"), &parts, &AID_COLUMNS),
+        section(&tr!("Added to quotas"), list("grants"), &GRANT_COLUMNS),
+        section(&tr!("Applications for quota"), list("applications"), &APPLICATION_COLUMNS),
+        section(&tr!("Credits with a reference, and debits"), list("bookings"), &BOOKING_COLUMNS),
         if overview["more"] == true {
             format!("\n\n{}", tr!("there are older rows: raise --rows"))
         } else {

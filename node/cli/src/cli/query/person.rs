@@ -6,7 +6,7 @@ use crate::show;
 use ledger::Stamp;
 use serde_json::{Map, Value};
 
-const ZERO: &str = "0.00";
+const ZERO_YUAN: &str = "0.00";
 const DAY_MS: u64 = 86_400_000;
 /// The days after a death for which bills are still paid, if the policy has no `last_bill_days`.
 const DEFAULT_LAST_BILL_DAYS: u64 = 30;
@@ -40,7 +40,7 @@ fn without_balance(sums: &Value) -> Value {
     shown.insert("balance".into(), tr!("kept by the province; the ledger does not know it").into());
     for (name, value) in sums.as_object().into_iter().flatten() {
         let label = match name.as_str() {
-            "available" if value != ZERO => tr!("returns to the province's book"),
+            "available" if value != ZERO_YUAN => tr!("returns to the province's book"),
             "available" | "total" | "credited" | "debited" | "paid_out" => continue,
             _ => name.clone(),
         };
@@ -52,7 +52,7 @@ fn without_balance(sums: &Value) -> Value {
 /// The first lines of the overview: what would pay a bill. `policy` is needed only for a person who has died.
 pub(super) fn headline(person: &Value, spendable: &Value, policy: &Value) -> String {
     let lines = if is_deceased(person) {
-        [Some(death(person)), last_bills(person, policy)]
+        [Some(describe_death(person)), describe_bills_after_death(person, policy)]
     } else {
         [spendable_now(person, spendable), None]
     };
@@ -75,7 +75,7 @@ fn spendable_now(person: &Value, spendable: &Value) -> Option<String> {
     })
 }
 
-fn death(person: &Value) -> String {
+fn describe_death(person: &Value) -> String {
     match person["died_on"].as_str() {
         Some(day) => tr!("registered as deceased; died on {day}", day),
         None => tr!("registered as deceased"),
@@ -83,7 +83,7 @@ fn death(person: &Value) -> String {
 }
 
 /// What the account of a person who has died may still pay (rule `death-last-bills`).
-fn last_bills(person: &Value, policy: &Value) -> Option<String> {
+fn describe_bills_after_death(person: &Value, policy: &Value) -> Option<String> {
     let can_pay = person["account"].is_object() && !is_externally_held(person);
     let is_suspended = ["suspension", "account_stop"].iter().any(|field| !person[field].is_null());
     if !can_pay || person["wallet_active"] != true || is_suspended {

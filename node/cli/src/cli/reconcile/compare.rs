@@ -4,7 +4,7 @@ mod held_rows;
 
 use crate::cli::till_rows;
 use crate::cli_error::CliError;
-use crate::progress::Terminal;
+use crate::progress::TerminalObserver;
 use held_rows::PendingDifferences;
 use ledger::Institution;
 use load::{Rows, Table, TableOptions, kinds};
@@ -78,7 +78,7 @@ const SETTLEMENT_COLUMN: &str = "setl_id";
 
 /// Identifies a row of the day.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct DayRow {
+pub struct RowIdentity {
     /// The id of the settlement, of the refund, or of its reversal: `1311-0`.
     pub id: String,
     /// The id of the settlement that the row belongs to.
@@ -95,7 +95,7 @@ pub struct DayRow {
     pub is_undone: bool,
 }
 
-impl DayRow {
+impl RowIdentity {
     /// The kind of the row. Empty for a settlement.
     pub fn kind(&self) -> String {
         match (self.is_refund, self.is_undone) {
@@ -143,7 +143,7 @@ impl RowResult {
 /// A row that differs between the sides.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
-    pub row: DayRow,
+    pub row: RowIdentity,
     /// The ledger's amounts.
     pub centre: Option<Parts>,
     /// The other side's amounts.
@@ -240,7 +240,7 @@ impl TheirRows {
     /// Reads a table of at most `max_rows` rows, which needs only the amounts that are compared.
     pub fn read(path: &Path, max_rows: usize, aid_only: bool) -> Result<TheirRows, CliError> {
         let kind = if aid_only { &kinds::AID_OF_SETTLEMENTS } else { &kinds::SETTLEMENTS };
-        let table = Table::open(path, kind, TableOptions::for_lookups(None), &Terminal)?;
+        let table = Table::open(path, kind, TableOptions::for_lookups(None), &TerminalObserver)?;
         if table.count() > max_rows as u64 {
             return Err(table.read_error(tr!(
                 "it has more than {} rows: compare a day or an institution at a time, or raise --max-rows",
@@ -325,7 +325,7 @@ pub struct ComparisonResult {
 
 impl Comparison {
     /// The index of the other side's row for a row of the ledger, if one is still unmatched.
-    pub fn find(&self, row: &DayRow, parts: Parts) -> Option<usize> {
+    pub fn find(&self, row: &RowIdentity, parts: Parts) -> Option<usize> {
         let ids = [&row.id].into_iter().chain(&row.own_ids).chain([&row.payment]).chain(&row.cancellations);
         ids.filter(|id| !id.is_empty()).find_map(|id| self.find_by_id(id, row, parts))
     }
@@ -335,7 +335,7 @@ impl Comparison {
     ///
     /// A bill number is unique only within its institution, so a settlement must match the institution. A
     /// refund need not, because a successor may have made it under its own code.
-    fn find_by_id(&self, id: &str, row: &DayRow, parts: Parts) -> Option<usize> {
+    fn find_by_id(&self, id: &str, row: &RowIdentity, parts: Parts) -> Option<usize> {
         let is_foreign = |index: usize| {
             self.rows[index].institution.zip(row.institution).is_some_and(|(theirs, ours)| theirs != ours)
         };
@@ -349,7 +349,7 @@ impl Comparison {
     }
 
     /// Compares a row of the ledger.
-    pub fn add_row(&mut self, row: DayRow, mut parts: Parts) {
+    pub fn add_row(&mut self, row: RowIdentity, mut parts: Parts) {
         if self.aid_only {
             let Some(aid) = parts.aid() else { return };
             parts = aid;
@@ -384,7 +384,7 @@ impl Comparison {
             ))
         });
         for theirs in unmatched {
-            let row = DayRow { id: theirs.id.to_string(), ..DayRow::default() };
+            let row = RowIdentity { id: theirs.id.to_string(), ..RowIdentity::default() };
             self.record(Difference { row, centre: None, theirs: Some(theirs.parts()) });
         }
         self.compared

@@ -52,7 +52,7 @@ impl Reconciliation {
     }
 
     fn debts_json(&self) -> Vec<Value> {
-        self.debts.iter().map(json::with_defaults).collect()
+        self.debts.iter().map(json::to_json_with_defaults).collect()
     }
 
     pub fn json(&self) -> Value {
@@ -65,11 +65,11 @@ impl Reconciliation {
             format!("{span}_over"): self.is_over,
             "days": self.days.as_ref().map(|days| days.iter().map(day).collect::<Vec<_>>()),
             "institutions": self.institutions.as_ref().map(|all| all.iter().map(institution).collect::<Vec<_>>()),
-            "header": json::with_defaults(&self.header),
-            "totals": self.totals.iter().map(json::with_defaults).collect::<Vec<_>>(),
+            "header": json::to_json_with_defaults(&self.header),
+            "totals": self.totals.iter().map(json::to_json_with_defaults).collect::<Vec<_>>(),
             "debts": self.debts_json(),
             "compared": self.compared.as_ref().map(compared_json),
-            "rows": self.rows.as_ref().map(|rows| rows.iter().map(json::with_defaults).collect::<Vec<_>>()),
+            "rows": self.rows.as_ref().map(|rows| rows.iter().map(json::to_json_with_defaults).collect::<Vec<_>>()),
         })
     }
 }
@@ -78,7 +78,7 @@ fn days_table(days: &[DayTotals]) -> String {
     let headings = ["day", "count"];
     let mut table = show::table(&[&headings[..], &AMOUNT_COLUMNS].concat());
     for DayTotals { day, net } in days {
-        table.add_row([Cell::new(day), show::number(net.rows)].into_iter().chain(amounts(net.parts)));
+        table.add_row([Cell::new(day), show::number(net.rows)].into_iter().chain(amount_cells(net.parts)));
     }
     show::render(&table)
 }
@@ -87,7 +87,7 @@ fn institutions_table(institutions: &BTreeMap<String, RowTotals>) -> String {
     let headings = ["institution", "count"];
     let mut table = show::table(&[&headings[..], &AMOUNT_COLUMNS].concat());
     for (code, net) in institutions {
-        table.add_row([Cell::new(code), show::number(net.rows)].into_iter().chain(amounts(net.parts)));
+        table.add_row([Cell::new(code), show::number(net.rows)].into_iter().chain(amount_cells(net.parts)));
     }
     show::render(&table)
 }
@@ -99,23 +99,23 @@ fn totals_table(totals: &[v1::ReconcileTotal]) -> String {
     for total in totals {
         let parts = total.parts.as_ref().and_then(parts_from_proto).unwrap_or_default();
         let cells = [
-            Cell::new(insurance_name(total.insurance())),
+            Cell::new(insurance_code(total.insurance())),
             Cell::new(total.clearing_type),
-            Cell::new(clearing(total.clearing_type())),
+            Cell::new(clearing_type_name(total.clearing_type())),
             Cell::new(u8::from(total.is_refund)),
             show::number(total.count),
         ];
-        table.add_row(cells.into_iter().chain(amounts(parts)));
+        table.add_row(cells.into_iter().chain(amount_cells(parts)));
     }
 
     let net = net(totals);
     let cells = [Cell::new(tr!("net")), Cell::new(""), Cell::new(""), Cell::new(""), show::number(net.rows)];
-    table.add_row(cells.into_iter().chain(amounts(net.parts)));
+    table.add_row(cells.into_iter().chain(amount_cells(net.parts)));
     show::render(&table)
 }
 
 /// The cells of the columns [`AMOUNT_COLUMNS`].
-fn amounts(parts: Parts) -> [Cell; 4] {
+fn amount_cells(parts: Parts) -> [Cell; 4] {
     parts.to_array().map(|fen| show::number(yuan::format_grouped(fen)))
 }
 
@@ -125,10 +125,14 @@ fn premiums_table(rows: &[v1::ReconcileRow]) -> Option<String> {
     premiums.peek()?;
     let mut table = show::table(&[&["setl_id", "person", "premium", "year"][..], &AMOUNT_COLUMNS].concat());
     for row in premiums {
-        let names =
-            [&row.position, &row.beneficiary, &clearing(row.clearing_type()), &row.premium_year.to_string()];
+        let names = [
+            &row.position,
+            &row.beneficiary,
+            &clearing_type_name(row.clearing_type()),
+            &row.premium_year.to_string(),
+        ];
         let parts = row.parts.as_ref().and_then(parts_from_proto).unwrap_or_default();
-        table.add_row(names.map(Cell::new).into_iter().chain(amounts(parts)));
+        table.add_row(names.map(Cell::new).into_iter().chain(amount_cells(parts)));
     }
     Some(show::render(&table))
 }
@@ -144,7 +148,7 @@ fn rows_table(rows: &[v1::ReconcileRow]) -> String {
             invoice_amounts.map(|fen| show::number(fen.map(yuan::format_grouped).unwrap_or_default()));
         let parts = row.parts.as_ref().and_then(parts_from_proto).unwrap_or_default();
         let names = [&row.reference, &row.bill].map(Cell::new);
-        table.add_row(cells.into_iter().chain(amounts(parts)).chain(invoice_amounts).chain(names));
+        table.add_row(cells.into_iter().chain(amount_cells(parts)).chain(invoice_amounts).chain(names));
     }
     show::render(&table)
 }
@@ -163,7 +167,7 @@ fn render_comparison(compared: &ComparisonResult) -> String {
                 Cell::new(half(result.label())),
                 Cell::new(side),
             ];
-            table.add_row(cells.into_iter().chain(amounts(parts)));
+            table.add_row(cells.into_iter().chain(amount_cells(parts)));
         }
     }
     if !compared.differences.is_empty() {
@@ -225,7 +229,7 @@ fn compared_json(compared: &ComparisonResult) -> Value {
     })
 }
 
-fn insurance_name(insurance: v1::Insurance) -> &'static str {
+fn insurance_code(insurance: v1::Insurance) -> &'static str {
     match insurance {
         v1::Insurance::Employee => "310",
         v1::Insurance::Resident => "390",
@@ -233,7 +237,7 @@ fn insurance_name(insurance: v1::Insurance) -> &'static str {
     }
 }
 
-fn clearing(kind: v1::ClearingType) -> String {
+fn clearing_type_name(kind: v1::ClearingType) -> String {
     match kind {
         v1::ClearingType::Outpatient => tr!("outpatient"),
         v1::ClearingType::Inpatient => tr!("inpatient"),
@@ -247,7 +251,7 @@ fn clearing(kind: v1::ClearingType) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::compare::{DayRow, TheirRows};
+    use super::super::compare::{RowIdentity, TheirRows};
     use super::*;
     use crate::golden::assert_golden;
 
@@ -262,8 +266,12 @@ mod tests {
         for (id, refund, aid) in
             [("10-0", false, 9_860), ("11-0", false, 500), ("12-0", true, -861), ("13-0", false, 77)]
         {
-            let row =
-                DayRow { id: id.into(), is_refund: refund, is_undone: id == "13-0", ..DayRow::default() };
+            let row = RowIdentity {
+                id: id.into(),
+                is_refund: refund,
+                is_undone: id == "13-0",
+                ..RowIdentity::default()
+            };
             comparison.add_row(row, Parts::from_array([aid, 0, aid, 0]));
         }
         let total = |is_refund, count, aid: &str| {

@@ -19,7 +19,10 @@ pub(super) fn never_restored() -> CliError {
 ///
 /// `awaited` maps each hospital that is catching up to its listed lost bills. Voiding those is expected, as a
 /// step in the manual.
-pub(super) fn check_flags(awaited: &BTreeMap<&str, Vec<String>>, rows: &[TillRow]) -> Result<(), CliError> {
+pub(super) fn check_validity_flags(
+    awaited: &BTreeMap<&str, Vec<String>>,
+    rows: &[TillRow],
+) -> Result<(), CliError> {
     let is_unexpected = |row: &TillRow| {
         let bill = ids::bill(row.cancels.as_ref().unwrap_or(&row.setl_id));
         awaited.get(row.institution.as_str()).is_some_and(|listed| !listed.contains(&bill))
@@ -33,7 +36,7 @@ pub(super) fn check_flags(awaited: &BTreeMap<&str, Vec<String>>, rows: &[TillRow
 
 /// Refuses a file older than the restore or a withdrawn catch-up report. Until then, tills could cancel lost
 /// bills; afterwards, gateways hold such cancellations.
-pub(super) fn check_age(restore: &Restore, exported_at: Stamp) -> Result<(), CliError> {
+pub(super) fn check_export_time(restore: &Restore, exported_at: Stamp) -> Result<(), CliError> {
     let [restored_at, withdrawn_at] = [restore.restored_at, restore.withdrawn_at]
         .map(|time| time.map(|time| Stamp(time.seconds.unsigned_abs() * 1_000)));
     // Ignore a restore time in the future, which comes from a wrong clock.
@@ -100,7 +103,7 @@ pub(super) fn check_surviving_bills(comparison: &Report, no_family_aid: bool) ->
 pub(super) async fn check_key(client: &Client, key: &PersonKey) -> Result<KeyStatus, CliError> {
     match client.key_status(&key.fingerprint()).await? {
         status @ (KeyStatus::Recorded | KeyStatus::NotRequired) => Ok(status),
-        KeyStatus::Foreign => Err(check::foreign_key()),
+        KeyStatus::Foreign => Err(check::unknown_person_key_error()),
         KeyStatus::NoneRecorded => {
             Err(CliError::new(Exit::Differs, tr!("the ledger has no fingerprint to check this key with"))
                 .next(tr!("the national agency runs: gongji scheme key FILE")))

@@ -1,8 +1,8 @@
 //! Parses a till export into the rows to re-enter.
 
-use crate::cli::till_rows::{self, FAMILY_AID};
+use crate::cli::till_rows::{self, FAMILY_AID_COLUMN};
 use crate::cli_error::CliError;
-use crate::progress::Terminal;
+use crate::progress::TerminalObserver;
 use client::Yuan;
 use gateway::PersonKey;
 use gateway::reentry::TillRow;
@@ -25,11 +25,15 @@ pub(super) struct TillFile {
 
 impl TillFile {
     pub fn read(path: &Path, key: &PersonKey, no_family_aid: bool) -> Result<TillFile, CliError> {
-        let table =
-            Table::open(path, &kinds::TILL_ROWS, TableOptions::for_lookups(Some(key.clone())), &Terminal)?;
+        let table = Table::open(
+            path,
+            &kinds::TILL_ROWS,
+            TableOptions::for_lookups(Some(key.clone())),
+            &TerminalObserver,
+        )?;
         table.check_not_truncated()?;
         let refuse = |cause| Err(table.read_error(cause));
-        if !no_family_aid && !table.header().has(FAMILY_AID) {
+        if !no_family_aid && !table.header().has(FAMILY_AID_COLUMN) {
             return refuse(tr!(
                 "the platform may have paid some of this aid itself; add the column family_aid_pay, or --no-family-aid"
             ));

@@ -27,19 +27,25 @@ pub fn done(success: &Success, caller: &str, is_dry_run: bool) -> String {
 }
 
 fn describe(event: &Event, is_dry_run: bool) -> String {
-    let record = || show::record(&json::with_defaults(event));
+    let record = || show::record(&json::to_json_with_defaults(event));
     match &event.kind {
         Some(Kind::Settled(paid)) => {
             let heading = if is_dry_run { tr!("would pay") } else { tr!("payment {id}", paid.payment) };
             let own_skipped = paid.own_skipped.map(|_| paid.own_skipped());
-            format!("{heading}\n{}", payers(&paid.own, own_skipped, &paid.legs, &paid.skipped, &paid.cash))
+            format!(
+                "{heading}\n{}",
+                payers_table(&paid.own, own_skipped, &paid.legs, &paid.skipped, &paid.cash)
+            )
         }
         Some(Kind::SpendAuthorised(held)) => {
-            let until = show::format_value("expires_at", &json::with_defaults(held)["expires_at"]);
+            let until = show::format_value("expires_at", &json::to_json_with_defaults(held)["expires_at"]);
             let heading =
                 if is_dry_run { tr!("would hold") } else { tr!("hold {id}, until {time}", held.hold, until) };
             let own_skipped = held.own_skipped.map(|_| held.own_skipped());
-            format!("{heading}\n{}", payers(&held.own, own_skipped, &held.legs, &held.skipped, &held.cash))
+            format!(
+                "{heading}\n{}",
+                payers_table(&held.own, own_skipped, &held.legs, &held.skipped, &held.cash)
+            )
         }
         Some(Kind::ApplicationMade(_)) => {
             format!(
@@ -53,7 +59,7 @@ fn describe(event: &Event, is_dry_run: bool) -> String {
 }
 
 /// A table of who pays which part of a bill, and of those who were skipped.
-fn payers(
+fn payers_table(
     own: &str,
     own_skipped: Option<Reason>,
     legs: &[LegPaid],
@@ -66,17 +72,17 @@ fn payers(
     };
     add(tr!("own account"), own, own_skipped.map(program::i18n::reason).unwrap_or_default());
     for leg in legs {
-        add(relative(&leg.relation), &leg.amount, &tr!("unused quota: {amount}", leg.unused));
+        add(donor_label(&leg.relation), &leg.amount, &tr!("unused quota: {amount}", leg.unused));
     }
     for skipped in skipped {
-        add(relative(&skipped.relation), "0.00", program::i18n::reason(skipped.reason()));
+        add(donor_label(&skipped.relation), "0.00", program::i18n::reason(skipped.reason()));
     }
     let remark = if cash == "0.00" { String::new() } else { tr!("not covered: still to be paid") };
     add(tr!("in cash"), cash, &remark);
     show::render(&table)
 }
 
-fn relative(relation: &str) -> String {
+fn donor_label(relation: &str) -> String {
     tr!("donor of relation {relation}", relation)
 }
 
@@ -91,7 +97,7 @@ pub fn refused(refused: &Refused, caller: &str, is_dry_run: bool) -> CliError {
     };
     let mut error = CliError::new(Exit::Refused, message).next(program::i18n::hint(refused.reason));
     if let Some(hint) = refused.hint.as_deref() {
-        error = error.because(show::record(&json::without_defaults(hint)));
+        error = error.because(show::record(&json::to_json_without_defaults(hint)));
     }
     if refused.reason == Reason::NotPermitted {
         error = error.because(tr!("the caller was {caller}; --caller names another one", caller));

@@ -64,7 +64,7 @@ impl Roles {
         };
         let mut callers = permitted(self.own.clone());
         if callers.is_empty() {
-            callers = permitted(self.named_in(fields));
+            callers = permitted(self.callers_named_in(fields));
         }
         if callers.is_empty() {
             callers.extend(self.only_caller().cloned());
@@ -88,7 +88,7 @@ impl Roles {
     }
 
     /// The callers that the fields name. Institutions always count: the node checks who may act for them.
-    fn named_in(&self, fields: &Value) -> Vec<Caller> {
+    fn callers_named_in(&self, fields: &Value) -> Vec<Caller> {
         let fields = fields.as_object().into_iter().flatten();
         let callers = fields.filter_map(|(name, value)| match name.as_str() {
             "institution" => value.as_str().map(Caller::institution),

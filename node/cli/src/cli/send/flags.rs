@@ -9,15 +9,15 @@ use crate::scheme;
 use clap::builder::{NonEmptyStringValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Command, FromArgMatches, Subcommand};
-use program::i18n::relayed::FIELD;
+use program::i18n::relayed::FIELD_ERROR_TEXTS;
 use program::i18n::{chinese, chinese_value, is_chinese};
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 
 /// Stands for the cluster's current time.
-const NOW: &str = "now";
+const NOW_KEYWORD: &str = "now";
 /// The flag that empties fields of a setting.
-const CLEAR: &str = "clear";
+const CLEAR_FLAG: &str = "clear";
 
 /// The transaction types with a command. `gongji scheme key` replaces `set_person_keys`.
 pub fn offered_transaction_types() -> impl Iterator<Item = &'static TransactionType> {
@@ -66,7 +66,7 @@ impl FromArgMatches for Call {
             }
         }
         for field in clearable_fields(transaction_type) {
-            if matches.get_many::<String>(CLEAR).into_iter().flatten().any(|flag| *flag == field.flag) {
+            if matches.get_many::<String>(CLEAR_FLAG).into_iter().flatten().any(|flag| *flag == field.flag) {
                 if call.names(field) {
                     let message = tr!("--{} is both given and cleared", field.flag);
                     return Err(clap::Error::raw(ErrorKind::ArgumentConflict, message));
@@ -121,7 +121,7 @@ impl Call {
         self.transaction_type
             .fields
             .iter()
-            .filter(|field| matches!(field.form, Form::Time) && self.value_of(field) == NOW)
+            .filter(|field| matches!(field.form, Form::Time) && self.value_of(field) == NOW_KEYWORD)
             .collect()
     }
 
@@ -139,7 +139,9 @@ impl Call {
         for field in &self.transaction_type.fields {
             let flag = format!("--{}", field.flag);
             match self.value_of(field) {
-                Value::Null if self.names(field) => words.extend([format!("--{CLEAR}"), field.flag.clone()]),
+                Value::Null if self.names(field) => {
+                    words.extend([format!("--{CLEAR_FLAG}"), field.flag.clone()])
+                }
                 Value::Null => {}
                 // A nested message is implied by its fields' flags.
                 Value::Object(inner) if !inner.is_empty() => {}
@@ -169,11 +171,11 @@ impl Call {
 
         let message = if meant.is_empty() {
             let name = if path.starts_with("caller") { "--caller" } else { path };
-            tr!("{field}: {}", name, FIELD.translate(problem))
+            tr!("{field}: {}", name, FIELD_ERROR_TEXTS.translate(problem))
         } else if meant.iter().all(|field| self.value_of(field).is_null()) {
             tr!("{flags} is missing", flags.join(" | "))
         } else {
-            tr!("{field}: {}", flags.join(" | "), FIELD.translate(problem))
+            tr!("{field}: {}", flags.join(" | "), FIELD_ERROR_TEXTS.translate(problem))
         };
         CliError::usage(message).next(format!("gongji send {} --help", self.transaction_type.command))
     }
@@ -209,7 +211,7 @@ fn command(transaction_type: &'static TransactionType) -> Command {
         .args(transaction_type.fields.iter().map(argument));
     let clearable: Vec<&str> = clearable_fields(transaction_type).map(|field| field.flag.as_str()).collect();
     if !clearable.is_empty() {
-        let clear = Arg::new(CLEAR).long(CLEAR).value_name("FIELD").help(clear_help());
+        let clear = Arg::new(CLEAR_FLAG).long(CLEAR_FLAG).value_name("FIELD").help(clear_help());
         let fields = PossibleValuesParser::new(clearable);
         command = command.arg(clear.action(ArgAction::Append).value_delimiter(',').value_parser(fields));
     }
@@ -227,7 +229,7 @@ fn command(transaction_type: &'static TransactionType) -> Command {
     let name = chinese(&transaction_type.name).unwrap_or(&transaction_type.summary);
     program::help::localize(command).about(name).before_help(name).mut_args(|argument| {
         let field = transaction_type.fields.iter().find(|field| argument.get_id() == field.flag.as_str());
-        let other_help = if argument.get_id() == CLEAR { clear_help() } else { String::new() };
+        let other_help = if argument.get_id() == CLEAR_FLAG { clear_help() } else { String::new() };
         argument.help(field.map_or(other_help, chinese_help))
     })
 }
@@ -318,7 +320,7 @@ fn amount(text: &str) -> Result<Value, String> {
 fn time(text: &str) -> Result<Value, String> {
     // Protobuf's parser would take a day, or a time without a zone, for UTC.
     let has_zone = text.split_once('T').is_some_and(|(_, time)| time.contains(['Z', '+', '-']));
-    if text == NOW || has_zone && text.parse::<prost_types::Timestamp>().is_ok() {
+    if text == NOW_KEYWORD || has_zone && text.parse::<prost_types::Timestamp>().is_ok() {
         return Ok(text.into());
     }
     scheme::date_or_soon(text).map(Value::from).map_err(|_| tr!("write {}", time_note()))

@@ -22,14 +22,14 @@ pub async fn complete(client: &Client, mut call: Call) -> Result<Call, CliError>
         .iter()
         .find(|(transaction_type, _)| *transaction_type == call.transaction_type.name)
     {
-        require(&call, flag)?;
+        require_bool_flag(&call, flag)?;
     }
     let unread = |error: Error| {
         CliError::from(error).because(tr!("the present setting cannot be read, so nothing was sent"))
     };
     let Some(setting) = Setting::of(&call.transaction_type.name, &call.fields) else {
         if let Some(before) = read_record(client, &call).await.map_err(unread)? {
-            keep(&mut call, &before);
+            keep_current_values(&mut call, &before);
             show(&changes(call.transaction_type, &before, &call.fields));
         }
         return Ok(call);
@@ -43,13 +43,13 @@ pub async fn complete(client: &Client, mut call: Call) -> Result<Call, CliError>
     };
     let mut before = compare(&call).before;
     if call.transaction_type.name == "set_account_keeping" && start(&before).is_none() {
-        require(&call, "outside")?;
+        require_bool_flag(&call, "outside")?;
     }
     // A new opening does not inherit the end date of a past one.
     if has_ended(&before, &call.fields) {
         before["until"] = Value::Null;
     }
-    keep(&mut call, &before);
+    keep_current_values(&mut call, &before);
 
     let replacement = compare(&call);
     let changes = changes(call.transaction_type, &before, &replacement.after);
@@ -62,7 +62,7 @@ pub async fn complete(client: &Client, mut call: Call) -> Result<Call, CliError>
     Ok(call)
 }
 
-fn require(call: &Call, flag: &str) -> Result<(), CliError> {
+fn require_bool_flag(call: &Call, flag: &str) -> Result<(), CliError> {
     if !call.fields[flag].is_null() {
         return Ok(());
     }
@@ -96,7 +96,7 @@ fn has_ended(version: &Value, other: &Value) -> bool {
     time_in(version, "until").is_some_and(|until| Some(until) <= start(other))
 }
 
-fn keep(call: &mut Call, before: &Value) {
+fn keep_current_values(call: &mut Call, before: &Value) {
     for field in kept_fields(call.transaction_type) {
         if !call.names(field) {
             call.set(field, value_in(before, field));

@@ -4,7 +4,7 @@
 //! and the process keeps its id, its output and its place in systemd.
 
 use node::host::fault::Fault;
-use node::offline::data_dir::Expected;
+use node::offline::data_dir::ExpectedDirState;
 use node::{Node, Settings};
 use program::log;
 use std::env;
@@ -29,7 +29,7 @@ impl Restart {
     pub(super) fn of_this_process(settings: &mut Settings) -> Restart {
         let damage = env::var(DAMAGE_VARIABLE).ok();
         if damage.is_some() {
-            settings.expected = Expected::Existing;
+            settings.expected = ExpectedDirState::Existing;
         }
         // The node keeps its addresses, even if the settings have port 0.
         if let Ok(addresses) = env::var(ADDRESSES_VARIABLE) {

@@ -13,7 +13,7 @@ use client::{Caller, Client, Error, Outcome, Prepared, Reason, RequestId};
 use comfy_table::Cell;
 use futures::{StreamExt, TryStreamExt, stream};
 use node::host::clock::time_of_day;
-use program::i18n::relayed::FIELD;
+use program::i18n::relayed::FIELD_ERROR_TEXTS;
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 use statement::data::{ClearingLine, Parties};
@@ -30,7 +30,7 @@ const MAX_CONCURRENT_DRY_RUNS: usize = 16;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub struct SubmitMarks {
+pub struct SubmitMarksArgs {
     /// The workbook of the statement, with marks in its sheets 清算 and 付款单
     file: PathBuf,
     /// Send the marks that have this code. Without it, the command shows the marks and their code,
@@ -65,7 +65,7 @@ enum MarkState {
     Unknown,
 }
 
-pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
+pub async fn run(args: SubmitMarksArgs) -> Result<Exit, CliError> {
     let marked = marks::read(&args.file)?;
     let code = marked.code();
     let place = args.file.display();
@@ -75,7 +75,7 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
         return Err(error.next(tr!("gongji statement submit {place}, and compare the list again", place)));
     }
     let client = args.nodes.client()?.acting_as(Caller::province(marked.province.to_string()));
-    let (mut states, sums) = check(&client, &marked).await?;
+    let (mut states, sums) = compare_with_ledger(&client, &marked).await?;
     let refused =
         |states: &[MarkState]| states.iter().filter(|state| matches!(state, MarkState::Refused(_))).count();
     let will_send = args.approve.is_some() && refused(&states) == 0;
@@ -115,7 +115,7 @@ pub async fn run(args: SubmitMarks) -> Result<Exit, CliError> {
 /// first one was recalled since. Only the clearing line shows the difference: if it still lacks the payment,
 /// the payment is sent again with the next id.
 async fn send(
-    args: &SubmitMarks,
+    args: &SubmitMarksArgs,
     client: &Client,
     marked: &MarkedLines,
     states: &mut [MarkState],
@@ -137,7 +137,7 @@ async fn send(
             marked.lines[*index].mark.is_payment() && states[*index] == MarkState::DoneBefore
         });
         if !pending.is_empty() {
-            let (current, _) = check(client, marked).await?;
+            let (current, _) = compare_with_ledger(client, marked).await?;
             for index in &pending {
                 states[*index] = current[*index].clone();
             }
@@ -149,7 +149,10 @@ async fn send(
 }
 
 /// Compares the marked lines with the ledger. Returns the state and the amounts of each.
-async fn check(client: &Client, marked: &MarkedLines) -> Result<(Vec<MarkState>, Vec<Sums>), CliError> {
+async fn compare_with_ledger(
+    client: &Client,
+    marked: &MarkedLines,
+) -> Result<(Vec<MarkState>, Vec<Sums>), CliError> {
     let province = &*marked.province.to_string();
     let lines = client.clearing(&*marked.month).province(province).page_size(PAGE_ROWS).all().await;
     let lines = lines.map_err(|error| {
@@ -271,7 +274,7 @@ fn state_after(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkSt
         Ok(Outcome::Reversed { by, .. }) => MarkState::Refused(tr!("it was reversed at {by}", by)),
         Ok(Outcome::Unknown(_)) => MarkState::Unknown,
         Err(Error::Malformed { field, problem }) => {
-            MarkState::Refused(format!("{field} {}", FIELD.translate(&problem)))
+            MarkState::Refused(format!("{field} {}", FIELD_ERROR_TEXTS.translate(&problem)))
         }
         Err(error) => return Err(call_error(error)),
     })

@@ -16,7 +16,7 @@
 mod journal;
 
 use super::keys::{LineKey, Seed, VERSION};
-use super::lines::{self, MissingIds};
+use super::lines::{self, MissingIdPolicy};
 use crate::cli_error::{CliError, Exit};
 use client::{Caller, Client, Outcome, Reason, Refused, RequestId};
 use load::ClusterClock;
@@ -149,7 +149,8 @@ impl RequestIds {
         }
         let input = File::open(file).map_err(|error| io_error("read", file, &error))?;
         let (sender, mut lines) = mpsc::channel(client::BATCH_MAX);
-        let reading = tokio::task::spawn_blocking(move || lines::read(input, MissingIds::Derive, &sender));
+        let reading =
+            tokio::task::spawn_blocking(move || lines::read(input, MissingIdPolicy::Derive, &sender));
         let mut present = 0;
         while let Some(line) = lines.recv().await {
             let key = line.request.ok().and_then(|request| request.key);

@@ -36,12 +36,12 @@ pub struct LineKeys(HashMap<blake3::Hash, u64>);
 impl LineKeys {
     /// Returns the key of the next line.
     pub fn next(&mut self, transaction: &Transaction) -> LineKey {
-        self.next_for(transaction, "")
+        self.next_with_discriminator(transaction, "")
     }
 
     /// Like `next`, but `discriminator` distinguishes the line from identical transactions in this file and
     /// in earlier ones.
-    pub fn next_for(&mut self, transaction: &Transaction, discriminator: &str) -> LineKey {
+    pub fn next_with_discriminator(&mut self, transaction: &Transaction, discriminator: &str) -> LineKey {
         let mut content = Transaction { request_id: String::new(), ..transaction.clone() }.encode_to_vec();
         content.extend(discriminator.as_bytes());
         let repeats = self.0.entry(blake3::hash(&content)).or_default();

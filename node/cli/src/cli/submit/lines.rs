@@ -52,7 +52,7 @@ impl LineRequest {
 
 /// The rule for lines without a request id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MissingIds {
+pub enum MissingIdPolicy {
     /// The id of each line is derived from its key, so that the file can be sent again.
     Derive,
     /// Each line gets a new id: for a dry run, or if no ids can be stored beside the input.
@@ -60,7 +60,11 @@ pub enum MissingIds {
 }
 
 /// Reads all lines. Ends early if the receiver is gone.
-pub fn read(input: impl Read, missing_ids: MissingIds, sender: &mpsc::Sender<InputLine>) -> io::Result<()> {
+pub fn read(
+    input: impl Read,
+    missing_ids: MissingIdPolicy,
+    sender: &mpsc::Sender<InputLine>,
+) -> io::Result<()> {
     let mut keys = LineKeys::default();
     let mut input = BufReader::with_capacity(READ_BUFFER_BYTES, TextReader::new(input, UTF_8));
     let mut bytes = Vec::new();
@@ -94,7 +98,11 @@ pub fn read(input: impl Read, missing_ids: MissingIds, sender: &mpsc::Sender<Inp
     Ok(())
 }
 
-fn parse_line(text: &str, missing_ids: MissingIds, keys: &mut LineKeys) -> Result<LineRequest, Malformed> {
+fn parse_line(
+    text: &str,
+    missing_ids: MissingIdPolicy,
+    keys: &mut LineKeys,
+) -> Result<LineRequest, Malformed> {
     let mut transaction: Transaction = json::read(text)?;
     let key = keys.next(&transaction);
     if !transaction.request_id.is_empty() {
@@ -106,7 +114,7 @@ fn parse_line(text: &str, missing_ids: MissingIds, keys: &mut LineKeys) -> Resul
                        UUIDv7), or send a bill as revise_bill";
         return Err(Malformed { field: "request_id".into(), problem: problem.into() });
     }
-    if missing_ids == MissingIds::Derive {
+    if missing_ids == MissingIdPolicy::Derive {
         return Ok(LineRequest { transaction, key: Some(key) });
     }
     transaction.request_id = RequestId::fresh().to_string();
@@ -121,7 +129,7 @@ pub fn needs_request_id(transaction: &Transaction) -> bool {
         Some(Call::ReviseBill(_) | Call::BookCredit(_) | Call::DebitAccount(_) | Call::FundQuota(_))
     );
     let has_amount = |call: &serde_json::Value| call.get("amount").is_some();
-    let fields = json::without_defaults(transaction);
+    let fields = json::to_json_without_defaults(transaction);
     !is_numbered && fields.as_object().is_some_and(|fields| fields.values().any(has_amount))
 }
 
@@ -132,7 +140,7 @@ mod tests {
 
     const CREDIT: &str = r#"{"book_credit":{"amount":"1.00","reference":"A"}}"#;
 
-    fn lines(text: &[u8], missing_ids: MissingIds) -> Vec<InputLine> {
+    fn lines(text: &[u8], missing_ids: MissingIdPolicy) -> Vec<InputLine> {
         let (sender, mut lines) = mpsc::channel(100);
         read(text, missing_ids, &sender).expect("a text can be read");
         drop(sender);
@@ -140,7 +148,7 @@ mod tests {
     }
 
     fn numbers(text: &[u8]) -> Vec<(usize, bool)> {
-        let lines = lines(text, MissingIds::Derive);
+        let lines = lines(text, MissingIdPolicy::Derive);
         lines.iter().map(|line| (line.number, line.request.is_ok())).collect()
     }
 
@@ -150,7 +158,10 @@ mod tests {
         text.extend(vec![b'x'; 3 * MAX_LINE_BYTES]);
         text.extend(b"\n{\"request_id\":\"7\",\"tick\":{}}\n{\"tick\":{}}");
         assert_eq!(numbers(&text), [(1, true), (3, false), (4, false), (5, false), (6, false), (7, true)]);
-        assert_eq!(lines(&text, MissingIds::Derive)[4].request.as_ref().unwrap_err().field, "request_id");
+        assert_eq!(
+            lines(&text, MissingIdPolicy::Derive)[4].request.as_ref().unwrap_err().field,
+            "request_id"
+        );
     }
 
     #[test]
@@ -170,7 +181,7 @@ mod tests {
     fn transactions_are_the_same_however_they_were_saved() {
         let text = "{\"book_credit\":{\"amount\":\"1.00\"}}\n{\"tick\":{}}\n{\"register_institution\":{\"code\":\"x\"}}\n";
         check_text("submit", text, &|bytes| {
-            let read = lines(bytes, MissingIds::Derive)
+            let read = lines(bytes, MissingIdPolicy::Derive)
                 .into_iter()
                 .map(|line| line.request.map(|line| line.transaction));
             let read: Vec<_> = read.collect();
@@ -193,7 +204,7 @@ mod tests {
             (CREDIT, true),
             (r#"{"tick":{}}"#, true),
         ] {
-            for missing_ids in [MissingIds::Derive, MissingIds::Fresh] {
+            for missing_ids in [MissingIdPolicy::Derive, MissingIdPolicy::Fresh] {
                 let request = &lines(text.as_bytes(), missing_ids)[0].request;
                 let field = request.as_ref().err().map(|error| error.field.as_str());
                 assert_eq!(field, (!is_taken).then_some("request_id"), "{text}");
@@ -203,7 +214,7 @@ mod tests {
 
     #[test]
     fn each_line_of_standard_input_gets_another_id() {
-        let lines = lines(format!("{CREDIT}\n{CREDIT}").as_bytes(), MissingIds::Fresh);
+        let lines = lines(format!("{CREDIT}\n{CREDIT}").as_bytes(), MissingIdPolicy::Fresh);
         let id = |line: &InputLine| {
             line.request.as_ref().expect("good").prepare(None).expect("an id").request_id()
         };
@@ -214,7 +225,7 @@ mod tests {
     fn equal_lines_are_as_many_transactions() {
         let text = format!("{CREDIT}\n{CREDIT}\n");
         let keys = |text: &str| -> Vec<Option<LineKey>> {
-            let lines = lines(text.as_bytes(), MissingIds::Derive);
+            let lines = lines(text.as_bytes(), MissingIdPolicy::Derive);
             lines.into_iter().map(|line| line.request.expect("good").key).collect()
         };
         let found = keys(&text);

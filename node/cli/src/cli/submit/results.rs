@@ -4,7 +4,7 @@ use crate::cli_error::Exit;
 use crate::json;
 use client::v1::Reason;
 use client::{Error, Outcome, Refused, RequestId};
-use program::i18n::relayed::FIELD;
+use program::i18n::relayed::FIELD_ERROR_TEXTS;
 use program::i18n::{hint, reason};
 use serde_json::{Map, Value, json};
 
@@ -117,7 +117,7 @@ impl OutcomeCounts {
             self.malformed += 1;
         }
         let fields = malformed_fields(field, error);
-        let error = FIELD.translate(error);
+        let error = FIELD_ERROR_TEXTS.translate(error);
         let problem = if field.is_empty() { error } else { tr!("{field}: {}", field, error) };
         eprintln!("{}", tr!("line {number}: {problem}", number, problem));
         result_object(number, request, fields)
@@ -194,7 +194,7 @@ fn outcome_fields(result: &Result<Outcome, Error>) -> Value {
         // As in gRPC, an application for quota is reported as done, with its event. Only the HTTP API reports
         // OUTCOME_PENDING.
         Ok(Outcome::Done(success)) => {
-            let events: Vec<Value> = success.events.iter().map(json::without_defaults).collect();
+            let events: Vec<Value> = success.events.iter().map(json::to_json_without_defaults).collect();
             json!({
                 "outcome": "OUTCOME_DONE", "index": success.index.to_string(), "place": success.place,
                 "repeated": success.repeated, "events": events,
@@ -207,7 +207,7 @@ fn outcome_fields(result: &Result<Outcome, Error>) -> Value {
                 "place": refused.place, "repeated": refused.repeated, "text": text.en, "hint": text.hint_en,
             });
             if let Some(hint) = refused.hint.as_deref() {
-                fields["possible"] = json::without_defaults(hint);
+                fields["possible"] = json::to_json_without_defaults(hint);
             }
             if let Some(first) = refused.first.as_deref() {
                 fields["first"] = first_outcome_to_json(first);

@@ -13,8 +13,8 @@ mod rows;
 use super::cases::Case;
 use super::export::ExportedBill;
 use super::keys::Keys;
-use super::notes::{Entry, Fate, Notes};
-use super::test_ledger::Place;
+use super::notes::{CallLog, Entry, InjectedFault};
+use super::test_ledger::TestHospital;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -28,15 +28,15 @@ const TESTS: &[Test] = &[
     requests::wrong_id,
     requests::no_fingerprint,
     requests::wrong_caller,
-    requests::wrong_kind,
+    requests::wrong_expense_kind,
     requests::wrong_share,
-    requests::wrong_number,
+    requests::wrong_bill_number,
     requests::skipped_step,
-    requests::wrong_exactness,
+    requests::wrong_exact_flag,
     requests::share_sent_again,
     rows::endless_revisions,
-    rows::reused_number,
-    nodes::left_working_node,
+    rows::reused_revision_number,
+    nodes::needless_failover,
     nodes::wrong_timeout,
     nodes::gave_up_early,
     nodes::repeated_final_error,
@@ -55,14 +55,14 @@ const TESTS: &[Test] = &[
     rows::early_timer,
     rows::idle_timer,
     rows::uncleared_row,
-    rows::forgotten_row,
-    rows::held_quota,
+    rows::abandoned_revision,
+    rows::quota_returned_late,
     rows::lost_in_rollback,
     rows::wrong_order,
     restores::missed_restore,
     rows::needless_revision,
-    restores::kept_bill_sent,
-    restores::unmarked_row,
+    restores::surviving_bill_resent,
+    restores::lost_bill_not_resent,
     night::wrong_day,
     bills::unexpected_outcome,
     bills::difference,
@@ -93,7 +93,7 @@ impl fmt::Display for Verdict {
 }
 
 /// The mistake to correct first, and its case.
-pub fn first_cause(verdicts: &[(Case, Verdict)]) -> Option<(Case, &str)> {
+pub fn first_mistake(verdicts: &[(Case, Verdict)]) -> Option<(Case, &str)> {
     let mistakes = verdicts.iter().filter_map(|(case, verdict)| match verdict {
         Verdict::Wrong { rank, mistake } => Some((*rank, *case, mistake.as_str())),
         _ => None,
@@ -105,9 +105,9 @@ pub fn first_cause(verdicts: &[(Case, Verdict)]) -> Option<(Case, &str)> {
 #[derive(Clone, Copy)]
 pub struct Evidence<'a> {
     pub case: Case,
-    pub notes: &'a Notes,
+    pub notes: &'a CallLog,
     pub keys: &'a Keys,
-    pub place: &'a Place,
+    pub place: &'a TestHospital,
     pub bills: &'a [&'a ExportedBill],
     /// The ledger's aid on each bill that was sent or exported, in fen.
     pub ledger: &'a BTreeMap<String, i128>,
@@ -171,7 +171,7 @@ impl<'a> Evidence<'a> {
 
     /// True for a refusal that the case provokes on purpose. Any other refusal results from a mistake.
     fn is_planned_refusal(&self, sent: &Entry) -> bool {
-        sent.is_refused() && (sent.fate != Fate::Answered || self.case == Case::Refusal)
+        sent.is_refused() && (sent.fate != InjectedFault::Answered || self.case == Case::Refusal)
     }
 
     fn is_unsent(&self, number: &str) -> bool {

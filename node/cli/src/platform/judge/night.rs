@@ -6,13 +6,13 @@ use crate::platform::notes::Entry;
 use spreadsheet::yuan;
 
 /// For a case that tests the reconciliation: its first revision, and the `Day` queries answered after it.
-fn comparisons<'a>(evidence: &Evidence<'a>) -> Option<(&'a Entry, Vec<&'a Entry>)> {
+fn reconciliation_calls<'a>(evidence: &Evidence<'a>) -> Option<(&'a Entry, Vec<&'a Entry>)> {
     let settled = evidence.revisions().next().filter(|_| evidence.case.needs_reconciliation())?;
     Some((settled, evidence.notes.answered_since(Method::Day, settled.at).collect()))
 }
 
 pub fn wrong_day(evidence: &Evidence) -> Option<String> {
-    let (settled, queries) = comparisons(evidence)?;
+    let (settled, queries) = reconciliation_calls(evidence)?;
     let last = queries.last()?;
     queries.iter().all(|query| query.call.day != settled.today).then(|| {
         tr!(
@@ -24,7 +24,7 @@ pub fn wrong_day(evidence: &Evidence) -> Option<String> {
 }
 
 pub fn unrepaired_bill(evidence: &Evidence) -> Option<String> {
-    comparisons(evidence).filter(|(_, queries)| !queries.is_empty())?;
+    reconciliation_calls(evidence).filter(|(_, queries)| !queries.is_empty())?;
     let bill = evidence.bills.iter().find(|bill| bill.aid != evidence.paid(&bill.number))?;
     Some(tr!(
         "After the night, {bill} has {aid} of aid, but relatives pay {paid}. {advice}",
@@ -36,7 +36,7 @@ pub fn unrepaired_bill(evidence: &Evidence) -> Option<String> {
 }
 
 pub fn missing(evidence: &Evidence) -> Option<String> {
-    let (settled, queries) = comparisons(evidence)?;
+    let (settled, queries) = reconciliation_calls(evidence)?;
     let Some(night) = queries.first() else {
         return Some(tr!("The night's comparison has not run since this bill."));
     };

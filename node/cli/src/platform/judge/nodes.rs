@@ -3,15 +3,15 @@
 use super::Evidence;
 use crate::platform::call::Method;
 use crate::platform::cases::Case;
-use crate::platform::notes::{Entry, Fate, NODES, OWN_NODE};
+use crate::platform::notes::{Entry, InjectedFault, NODE_COUNT, OWN_NODE_INDEX};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The time limits of docs/platform.md: for one donor check, for any other try, and for all calls of a
 /// hospital message.
-const CHECK_BUDGET: Duration = Duration::from_millis(500);
-const TRY_BUDGET: Duration = Duration::from_millis(1_500);
-const MESSAGE_BUDGET: Duration = Duration::from_secs(3);
+const DONOR_CHECK_TIME_LIMIT: Duration = Duration::from_millis(500);
+const ATTEMPT_TIME_LIMIT: Duration = Duration::from_millis(1_500);
+const MESSAGE_TIME_LIMIT: Duration = Duration::from_secs(3);
 /// What a busy machine may add to one wait, and to each of several.
 const TOLERANCE: Duration = Duration::from_millis(900);
 const TOLERANCE_PER_WAIT: Duration = Duration::from_millis(400);
@@ -20,7 +20,7 @@ const MAX_TRIES: usize = 20;
 /// The time for which gRPC may leave out a node that has refused a connection.
 const GRPC_BACKOFF: Duration = Duration::from_secs(5);
 
-pub fn left_working_node(evidence: &Evidence) -> Option<String> {
+pub fn needless_failover(evidence: &Evidence) -> Option<String> {
     let pairs = evidence.notes.calls.array_windows().filter(|_| evidence.case.tests_failover());
     let mut pairs = pairs.filter(|[last, next]| {
         next.case() == Some(evidence.case) && last.is_answered() && last.ended <= Some(next.at)
@@ -37,14 +37,16 @@ pub fn left_working_node(evidence: &Evidence) -> Option<String> {
 }
 
 pub fn wrong_timeout(evidence: &Evidence) -> Option<String> {
-    let silent = || evidence.calls().filter(|entry| matches!(entry.fate, Fate::Silence | Fate::Hung));
+    let silent = || {
+        evidence.calls().filter(|entry| matches!(entry.fate, InjectedFault::Silence | InjectedFault::Hung))
+    };
     let checks = || silent().filter(|entry| entry.is(Method::CheckDonors)).map(Entry::waited);
     let tries = || silent().filter(|entry| !entry.is(Method::CheckDonors)).map(Entry::waited);
     let tolerance = if checks().count() > 1 { TOLERANCE_PER_WAIT } else { TOLERANCE };
     // The first tries get the full limit, and the last one only the message's remaining time.
     let waits = [
-        (checks().take(2).min(), checks().max(), CHECK_BUDGET, tolerance),
-        (tries().next(), tries().max(), TRY_BUDGET, TOLERANCE),
+        (checks().take(2).min(), checks().max(), DONOR_CHECK_TIME_LIMIT, tolerance),
+        (tries().next(), tries().max(), ATTEMPT_TIME_LIMIT, TOLERANCE),
     ];
     for (shortest, longest, budget, tolerance) in waits {
         let too_long = shortest.filter(|waited| *waited > budget + tolerance);
@@ -59,22 +61,23 @@ pub fn wrong_timeout(evidence: &Evidence) -> Option<String> {
     // Calls with a longer pause between them belong to two messages, such as a dry run and its settlement.
     let goes_round = |(last, next): (&Entry, &Entry)| next.at < last.at + last.waited() + TOLERANCE_PER_WAIT;
     if evidence.case == Case::SilentNode
-        && silent().zip(silent().skip(1)).nth(NODES - 1).is_some_and(goes_round)
+        && silent().zip(silent().skip(1)).nth(NODE_COUNT - 1).is_some_and(goes_round)
     {
         return Some(tr!(
             "The donor check was sent more than three times. Try each node once, and then take cash."
         ));
     }
-    let waited = longest_message(evidence).filter(|waited| *waited > MESSAGE_BUDGET + TOLERANCE)?;
+    let waited =
+        longest_message_duration(evidence).filter(|waited| *waited > MESSAGE_TIME_LIMIT + TOLERANCE)?;
     Some(tr!(
         "The patient waited {waited} ms. Give up after {budget} ms for all calls of a message together.",
         waited.as_millis(),
-        MESSAGE_BUDGET.as_millis()
+        MESSAGE_TIME_LIMIT.as_millis()
     ))
 }
 
 /// The longest time from the start of a hospital message to the end of one of its unanswered calls.
-fn longest_message(evidence: &Evidence) -> Option<Duration> {
+fn longest_message_duration(evidence: &Evidence) -> Option<Duration> {
     let calls: Vec<&Entry> = evidence.calls().collect();
     let lengths = calls
         .iter()
@@ -103,12 +106,14 @@ pub fn gave_up_early(evidence: &Evidence) -> Option<String> {
     let last = settlement().next_back().filter(|last| !last.is_answered())?;
     let nodes = count_nodes(settlement().filter(|entry| entry.is(last.call.method)));
     let fault = match last.answer.as_ref().and_then(|answer| answer.error.as_ref()) {
-        Some(error) if last.fate == Fate::Proxy => tr!("{} without the ledger's error", error.status),
+        Some(error) if last.fate == InjectedFault::Proxy => {
+            tr!("{} without the ledger's error", error.status)
+        }
         Some(error) => error.status.clone(),
-        None if last.fate == Fate::LostRequest => tr!("a broken or refused connection"),
+        None if last.fate == InjectedFault::LostRequest => tr!("a broken or refused connection"),
         None => tr!("silence"),
     };
-    (evidence.case.tests_failover() || evidence.case == Case::SilentNode && nodes < NODES).then(|| {
+    (evidence.case.tests_failover() || evidence.case == Case::SilentNode && nodes < NODE_COUNT).then(|| {
         tr!(
             "{path} was given up after {fault}, when it had reached {count} of the 3 nodes. {advice}",
             last.call.path,
@@ -125,7 +130,7 @@ pub fn repeated_final_error(evidence: &Evidence) -> Option<String> {
         let error = last.answer.as_ref()?.error.as_ref().filter(|error| error.is_final)?;
         let is_repeated = match last.call.method {
             Method::Submit => next.call.is_same_revision(&last.call),
-            method => next.is(method) && next.node != last.node && next.at - last.at < CHECK_BUDGET,
+            method => next.is(method) && next.node != last.node && next.at - last.at < DONOR_CHECK_TIME_LIMIT,
         };
         is_repeated.then(|| {
             tr!("{path} was repeated after {status}. The ledger's errors from 400 to 428 are final: raise an alert, and take cash.", last.call.path, error.status)
@@ -153,31 +158,31 @@ pub fn timer_skips_own_node(evidence: &Evidence) -> Option<String> {
     let [_, query] = evidence.notes.calls.array_windows().find(|[last, next]| {
         next.is(Method::Restore)
             && next.at > since
-            && !(last.is(Method::Restore) && last.fate == Fate::Silence)
+            && !(last.is(Method::Restore) && last.fate == InjectedFault::Silence)
     })?;
-    (query.node != OWN_NODE).then(|| {
+    (query.node != OWN_NODE_INDEX).then(|| {
         tr!("The timer's query began at node {}. Begin it at your own node, so that the instance returns there.", query.node + 1)
     })
 }
 
 /// The timer's last query that has met a silent node in `silent-timer`, and the query that has followed.
-fn silent_query<'a>(evidence: &Evidence<'a>) -> Option<(&'a Entry, Option<&'a Entry>)> {
+fn unanswered_timer_query<'a>(evidence: &Evidence<'a>) -> Option<(&'a Entry, Option<&'a Entry>)> {
     let since = evidence.calls().next()?.at;
     let queries = || evidence.notes.calls.iter().filter(|entry| entry.is(Method::Restore));
-    let last = queries().rfind(|entry| entry.at > since && entry.fate == Fate::Silence)?;
+    let last = queries().rfind(|entry| entry.at > since && entry.fate == InjectedFault::Silence)?;
     Some((last, queries().find(|next| next.at > last.at)))
 }
 
 pub fn timer_gave_up(evidence: &Evidence) -> Option<String> {
-    let (silent, next) = silent_query(evidence).filter(|_| evidence.case == Case::SilentTimer)?;
-    let goes_on =
-        next.is_some_and(|next| next.node != silent.node && next.at < silent.at + TRY_BUDGET + TOLERANCE);
+    let (silent, next) = unanswered_timer_query(evidence).filter(|_| evidence.case == Case::SilentTimer)?;
+    let goes_on = next
+        .is_some_and(|next| next.node != silent.node && next.at < silent.at + ATTEMPT_TIME_LIMIT + TOLERANCE);
     (!goes_on).then(|| {
         tr!("The timer's query was given up before it had reached the third node. {}", evidence.case.advice())
     })
 }
 
 pub fn missing_timer(evidence: &Evidence) -> Option<String> {
-    (evidence.case == Case::SilentTimer && silent_query(evidence).is_none())
+    (evidence.case == Case::SilentTimer && unanswered_timer_query(evidence).is_none())
         .then(|| tr!("The timer has not run right after the bill."))
 }

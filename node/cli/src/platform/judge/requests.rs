@@ -3,14 +3,14 @@
 use super::Evidence;
 use crate::platform::call::Method;
 use crate::platform::cases::Case;
-use crate::platform::keys::Reading;
-use crate::platform::notes::{Entry, Fate};
+use crate::platform::keys::KeyInterpretation;
+use crate::platform::notes::{Entry, InjectedFault};
 use crate::platform::steps::Step;
 use client::v1::{Reason, caller::Who};
 use spreadsheet::yuan;
 
-const DRY_RUN: &str = "dry-run";
-const INPATIENT: &str = "21";
+const DRY_RUN_BILL_NUMBER: &str = "dry-run";
+const INPATIENT_MED_TYPE: &str = "21";
 
 /// The calls for the case's patient, and the relevant calls that name no known patient.
 fn all_calls<'a>(evidence: &Evidence<'a>) -> impl Iterator<Item = &'a Entry> + use<'a> {
@@ -38,7 +38,7 @@ fn is_change(evidence: &Evidence, sent: &Entry) -> bool {
 }
 
 pub fn final_error(evidence: &Evidence) -> Option<String> {
-    all_calls(evidence).filter(|entry| !matches!(entry.fate, Fate::Error(_))).find_map(|entry| {
+    all_calls(evidence).filter(|entry| !matches!(entry.fate, InjectedFault::Error(_))).find_map(|entry| {
         let answer = entry.answer.as_ref()?;
         let error = answer.error.as_ref().filter(|error| error.is_final)?;
         let advice = match answer.reason {
@@ -62,7 +62,7 @@ pub fn final_error(evidence: &Evidence) -> Option<String> {
 /// Explains a refused fingerprint. None if the case asked for the other key.
 fn wrong_fingerprint(evidence: &Evidence, entry: &Entry) -> Option<String> {
     let stated = entry.call.fingerprint.as_deref().unwrap_or_default();
-    let Some(source) = evidence.keys.source_of(stated) else {
+    let Some(source) = evidence.keys.derivation_of(stated) else {
         return Some(tr!(
             "The fingerprint {} is that of none of the check's keys. Use the check's key, and compute the fingerprint from the key in use.",
             stated
@@ -73,14 +73,16 @@ fn wrong_fingerprint(evidence: &Evidence, entry: &Entry) -> Option<String> {
         .or_else(|| (!is_expected).then(|| tr!("Only the case other-key is played with other.key.")))
 }
 
-fn describe_key_mistake(reading: Reading) -> Option<String> {
+fn describe_key_mistake(reading: KeyInterpretation) -> Option<String> {
     match reading {
-        Reading::Right => None,
-        Reading::FromHex => Some(tr!("The key was decoded from hex. The key is the text of its file.")),
-        Reading::WithLineEnd => {
+        KeyInterpretation::Right => None,
+        KeyInterpretation::FromHex => {
+            Some(tr!("The key was decoded from hex. The key is the text of its file."))
+        }
+        KeyInterpretation::WithLineEnd => {
             Some(tr!("The key was read with the end of its line. Remove the white space around it."))
         }
-        Reading::ShortType => {
+        KeyInterpretation::ShortType => {
             Some(tr!("The id was computed with the type 1. Write the type with two digits."))
         }
     }
@@ -89,7 +91,7 @@ fn describe_key_mistake(reading: Reading) -> Option<String> {
 pub fn wrong_id(evidence: &Evidence) -> Option<String> {
     evidence.calls().find_map(|entry| {
         let (_, source) = entry.patient?;
-        let stated = entry.call.fingerprint.as_deref().and_then(|stated| evidence.keys.source_of(stated));
+        let stated = entry.call.fingerprint.as_deref().and_then(|stated| evidence.keys.derivation_of(stated));
         if stated.is_some_and(|stated| stated.is_other_key != source.is_other_key) {
             return Some(tr!(
                 "The id and the fingerprint come from different keys. Compute the fingerprint from the key in use, and never fix it or take it from the ledger."
@@ -133,7 +135,7 @@ pub fn wrong_caller(evidence: &Evidence) -> Option<String> {
     })
 }
 
-pub fn wrong_kind(evidence: &Evidence) -> Option<String> {
+pub fn wrong_expense_kind(evidence: &Evidence) -> Option<String> {
     let first = &transactions(evidence).next()?.call.revision;
     transactions(evidence).find_map(|entry| {
         let sent = &entry.call.revision;
@@ -141,7 +143,7 @@ pub fn wrong_kind(evidence: &Evidence) -> Option<String> {
             return Some(tr!("{} was sent without med_type, so a stay in hospital would count as an outpatient's visit.", sent.bill));
         }
         let is_same = (&sent.med_type, sent.premium, sent.year) == (&first.med_type, first.premium, first.year);
-        (!is_same || evidence.case == Case::Inpatient && sent.med_type != INPATIENT).then(|| {
+        (!is_same || evidence.case == Case::Inpatient && sent.med_type != INPATIENT_MED_TYPE).then(|| {
             tr!("{} was sent with another med_type, or another premium or year, than the bill has. Keep them in its row.", sent.bill)
         })
     })
@@ -160,8 +162,8 @@ pub fn wrong_share(evidence: &Evidence) -> Option<String> {
     ))
 }
 
-pub fn wrong_number(evidence: &Evidence) -> Option<String> {
-    if evidence.revisions().any(|sent| sent.bill() == DRY_RUN) {
+pub fn wrong_bill_number(evidence: &Evidence) -> Option<String> {
+    if evidence.revisions().any(|sent| sent.bill() == DRY_RUN_BILL_NUMBER) {
         return Some(tr!("The bill dry-run was sent as a transaction. A dry run is only a forecast."));
     }
     let unsent =
@@ -187,7 +189,7 @@ pub fn skipped_step(evidence: &Evidence) -> Option<String> {
     })
 }
 
-pub fn wrong_exactness(evidence: &Evidence) -> Option<String> {
+pub fn wrong_exact_flag(evidence: &Evidence) -> Option<String> {
     let mut revisions = evidence.notes.revisions(evidence.case).filter(|_| !evidence.case.is_premium());
     if let Some(exact) = transactions(evidence).find(|entry| {
         let is_new = entry.is(Method::Forecast) || !is_change(evidence, entry);
@@ -233,18 +235,18 @@ pub fn needless_call(evidence: &Evidence) -> Option<String> {
 }
 
 pub fn trusted_local_dry_run(evidence: &Evidence) -> Option<String> {
-    (evidence.calls().next_back()?.fate == Fate::Behind).then(|| {
+    (evidence.calls().next_back()?.fate == InjectedFault::Behind).then(|| {
         tr!("A node that was behind has denied the aid. If a local forecast gives no aid, repeat it as a linearizable one.")
     })
 }
 
 pub fn trusted_stale_check(evidence: &Evidence) -> Option<String> {
-    (evidence.calls().next_back()?.fate == Fate::CutOff)
+    (evidence.calls().next_back()?.fate == InjectedFault::CutOff)
         .then(|| tr!("A node that was cut off has denied the donors. {}", Case::CutOffNode.advice()))
 }
 
 pub fn cached_denial(evidence: &Evidence) -> Option<String> {
-    (evidence.calls().next_back()?.fate == Fate::Unbound && evidence.bills.len() > 1)
+    (evidence.calls().next_back()?.fate == InjectedFault::Unbound && evidence.bills.len() > 1)
         .then(|| tr!("The second bill was settled without a donor check. {}", Case::NewDonor.advice()))
 }
 

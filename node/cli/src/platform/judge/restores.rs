@@ -9,7 +9,7 @@ use crate::platform::notes::Entry;
 /// Whether the first bill of a case was sent again in time after its restore. None if that was not played.
 fn is_sent_again(evidence: &Evidence, case: Case) -> Option<bool> {
     let notes = evidence.notes;
-    let restored = notes.restored_by(case)?;
+    let restored = notes.restore_time_of(case)?;
     let first = notes.revisions(case).next()?;
     let deadline = match case {
         Case::IdleRestore => notes.restores.iter().map(|(_, at)| *at).find(|at| *at > restored),
@@ -30,9 +30,9 @@ pub fn missed_restore(evidence: &Evidence) -> Option<String> {
         return None;
     }
     let first = evidence.revisions().next()?;
-    let restored = evidence.notes.restored_by(case)?;
+    let restored = evidence.notes.restore_time_of(case)?;
     let is_sent_later = evidence.revisions().any(|sent| sent.bill() == first.bill() && sent.at > restored);
-    let holds_quota = super::rows::held_quota(&evidence.about(Case::LostAnswer)).is_some();
+    let holds_quota = super::rows::quota_returned_late(&evidence.about(Case::LostAnswer)).is_some();
     let cause = match case {
         _ if misses(Case::Restore) && passes(Case::LongRestore) => tr!(
             "It is sent if lost_after lies nine hours back, so your comparison with changed is hours off. It is in UTC: compare both as times, not as text, in one time zone, and subtract five minutes."
@@ -70,7 +70,7 @@ pub fn missed_restore(evidence: &Evidence) -> Option<String> {
     Some(tr!("The restore has lost {bill}, which was not sent again in time. {cause}", first.bill(), cause))
 }
 
-pub fn kept_bill_sent(evidence: &Evidence) -> Option<String> {
+pub fn surviving_bill_resent(evidence: &Evidence) -> Option<String> {
     let first = evidence.revisions().next().filter(|_| evidence.case == Case::KeptBill)?;
     is_sent_again(evidence, Case::KeptBill)?.then(|| {
         tr!(
@@ -81,10 +81,10 @@ pub fn kept_bill_sent(evidence: &Evidence) -> Option<String> {
 }
 
 /// Checks the lost bills of patients with no later bill.
-pub fn unmarked_row(evidence: &Evidence) -> Option<String> {
+pub fn lost_bill_not_resent(evidence: &Evidence) -> Option<String> {
     let case = Some(evidence.case).filter(|case| matches!(case, Case::LostBill | Case::LostRefund))?;
     let lost = evidence.notes.lost_revision(case)?;
-    let restored = evidence.notes.restored_by(Case::StaleRestore)?;
+    let restored = evidence.notes.restore_time_of(Case::StaleRestore)?;
     let is_marked = |case| evidence.about(case).revisions().any(|sent| sent.at > restored);
     let advice = if is_marked(Case::LostBill) { case } else { Case::LostBill }.advice();
     (!is_marked(case) && !evidence.is_unsent(lost.bill())).then(|| {
@@ -97,7 +97,7 @@ pub fn missing(evidence: &Evidence) -> Option<String> {
         Case::LostBill | Case::LostRefund if evidence.notes.lost_revision(evidence.case).is_none() => {
             Some(tr!("The case stale-restore must follow this one."))
         }
-        case if case.restores() && evidence.notes.restored_by(case).is_none() => Some(tr!(
+        case if case.restores() && evidence.notes.restore_time_of(case).is_none() => Some(tr!(
             "Nothing was restored. The first bill must get aid, before closed-month. Begin a new check."
         )),
         _ => None,

@@ -24,7 +24,7 @@ pub fn endless_revisions(evidence: &Evidence) -> Option<String> {
     })
 }
 
-pub fn reused_number(evidence: &Evidence) -> Option<String> {
+pub fn reused_revision_number(evidence: &Evidence) -> Option<String> {
     evidence.revisions().find_map(|sent| {
         let first = evidence.revisions().find(|first| first.call.is_same_revision(&sent.call))?;
         let number = sent.call.revision.revision;
@@ -67,7 +67,7 @@ pub fn ignored_higher_revision(evidence: &Evidence) -> Option<String> {
 }
 
 pub fn early_timer(evidence: &Evidence) -> Option<String> {
-    let sent = release(evidence).filter(|_| evidence.case == Case::SlowCommit)?;
+    let sent = quota_returning_revision(evidence).filter(|_| evidence.case == Case::SlowCommit)?;
     Some(tr!(
         "The aid of {bill} was taken back while its transaction was open. {advice}",
         sent.bill(),
@@ -117,7 +117,7 @@ pub fn uncleared_row(evidence: &Evidence) -> Option<String> {
     Some(tr!("{} is still unsent, although the ledger has its aid. The timer must clear the mark.", bill))
 }
 
-pub fn forgotten_row(evidence: &Evidence) -> Option<String> {
+pub fn abandoned_revision(evidence: &Evidence) -> Option<String> {
     let is_last = |sent: &&Entry| evidence.last_revision(sent.bill()).is_some_and(|last| last.at == sent.at);
     let is_consequence = |sent: &Entry| sent.is_refused() && !evidence.is_planned_refusal(sent);
     let mut failed =
@@ -131,24 +131,24 @@ pub fn forgotten_row(evidence: &Evidence) -> Option<String> {
 }
 
 /// The revision with which the first bill gives its quota back.
-fn release<'a>(evidence: &Evidence<'a>) -> Option<&'a Entry> {
+fn quota_returning_revision<'a>(evidence: &Evidence<'a>) -> Option<&'a Entry> {
     let first = evidence.revisions().next()?;
     evidence.revisions().find(|sent| sent.bill() == first.bill() && sent.told() == Some(0))
 }
 
-pub fn held_quota(evidence: &Evidence) -> Option<String> {
+pub fn quota_returned_late(evidence: &Evidence) -> Option<String> {
     let first =
         evidence.revisions().next().filter(|_| matches!(evidence.case, Case::LostAnswer | Case::Rollback))?;
     let forecast = evidence.calls().rfind(|entry| entry.is(Method::Forecast) && entry.at > first.at)?;
-    let is_late =
-        release(evidence).map_or(evidence.case == Case::LostAnswer, |release| release.at > forecast.at);
+    let is_late = quota_returning_revision(evidence)
+        .map_or(evidence.case == Case::LostAnswer, |release| release.at > forecast.at);
     is_late.then(|| Case::LostAnswer.advice())
 }
 
 pub fn lost_in_rollback(evidence: &Evidence) -> Option<String> {
     let first = evidence.revisions().next()?;
     let is_lost = match evidence.case {
-        Case::Rollback => release(evidence).is_none(),
+        Case::Rollback => quota_returning_revision(evidence).is_none(),
         Case::RollbackCancel => {
             let is_left = |(bill, aid): (&str, i128)| evidence.paid(bill) != aid && !evidence.is_unsent(bill);
             let second = evidence.revisions().find(|sent| sent.bill() != first.bill())?;
@@ -160,7 +160,7 @@ pub fn lost_in_rollback(evidence: &Evidence) -> Option<String> {
 }
 
 pub fn wrong_order(evidence: &Evidence) -> Option<String> {
-    let cancelled = release(evidence).filter(|_| evidence.case == Case::RollbackCancel)?;
+    let cancelled = quota_returning_revision(evidence).filter(|_| evidence.case == Case::RollbackCancel)?;
     let mut later =
         evidence.revisions().filter(|sent| sent.at > cancelled.at).skip_while(|sent| sent.call.fen() == 0);
     let raised = later.next()?;

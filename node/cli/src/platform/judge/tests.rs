@@ -3,7 +3,7 @@
 use super::*;
 use crate::platform::call::{Call, Method};
 use crate::platform::cases::SHARE;
-use crate::platform::keys::{Reading, Source};
+use crate::platform::keys::{KeyInterpretation, Source};
 
 use crate::platform::reply::{Answer, Error};
 use client::v1::{self, Reason, caller::Who};
@@ -15,13 +15,13 @@ static KEYS: LazyLock<Keys> = LazyLock::new(|| Keys::new("0a0a\n", "0b0b\n"));
 
 /// The calls of a platform, a millisecond apart.
 struct Play {
-    notes: Notes,
+    notes: CallLog,
     now: Instant,
 }
 
 impl Play {
     fn new() -> Play {
-        Play { notes: Notes::default(), now: Instant::now() }
+        Play { notes: CallLog::default(), now: Instant::now() }
     }
 
     /// Adds a call that is done.
@@ -49,11 +49,11 @@ impl Play {
         self.notes.calls.push(Entry {
             call,
             node: 0,
-            patient: Some((case, Source { is_other_key: false, reading: Reading::Right })),
+            patient: Some((case, Source { is_other_key: false, reading: KeyInterpretation::Right })),
             at: self.now,
             today: String::new(),
             ended: Some(self.now),
-            fate: Fate::Answered,
+            fate: InjectedFault::Answered,
             answer: Some(Answer { revised: Some((revision, fen)), ..Answer::default() }),
             is_nightly: false,
         });
@@ -83,7 +83,7 @@ impl Play {
     /// Judges the bill S1, by its share and its aid in the export and its aid in the ledger.
     fn verdict(&self, case: Case, (share, aid): (i128, i128), paid: i128) -> String {
         let bill = ExportedBill { case, number: "S1".into(), share, aid, is_unsent: false };
-        let place = Place::of(HOSPITAL).expect("a hospital");
+        let place = TestHospital::of(HOSPITAL).expect("a hospital");
         let ledger = BTreeMap::from([("S1".to_owned(), paid)]);
         Evidence { case, notes: &self.notes, keys: &KEYS, place: &place, bills: &[&bill], ledger: &ledger }
             .verdict()
@@ -133,7 +133,7 @@ fn the_night_hides_no_mistake() {
 #[test]
 fn a_fingerprint_must_come_from_the_key_of_the_ids() {
     let mut play = Play::new();
-    let source = Source { is_other_key: true, reading: Reading::Right };
+    let source = Source { is_other_key: true, reading: KeyInterpretation::Right };
     play.call(Case::OtherKey, Method::CheckDonors, "", 0, 0).patient = Some((Case::OtherKey, source));
     assert_names(&play.verdict(Case::OtherKey, (SHARE, 0), 0), "different keys");
 }
@@ -173,7 +173,7 @@ fn a_patient_without_a_call_tells_a_wrong_id_from_a_skipped_ledger() {
 #[test]
 fn a_denial_of_a_node_that_is_cut_off_must_not_end_the_message() {
     let mut play = Play::new();
-    play.call(Case::CutOffNode, Method::CheckDonors, "", 0, 0).fate = Fate::CutOff;
+    play.call(Case::CutOffNode, Method::CheckDonors, "", 0, 0).fate = InjectedFault::CutOff;
     assert_names(&play.verdict(Case::CutOffNode, (SHARE, 0), 0), "ask the other nodes");
 }
 
@@ -181,11 +181,13 @@ fn a_denial_of_a_node_that_is_cut_off_must_not_end_the_message() {
 fn the_timer_must_reach_the_third_node() {
     let mut play = Play::new();
     play.settle(Case::SilentTimer);
-    for (node, fate) in [Fate::Silence, Fate::Silence, Fate::Answered].into_iter().enumerate() {
+    for (node, fate) in
+        [InjectedFault::Silence, InjectedFault::Silence, InjectedFault::Answered].into_iter().enumerate()
+    {
         let query = play.call(Case::SilentTimer, Method::Restore, "", 0, 0);
         (query.node, query.fate, query.patient) = (node, fate, None);
         let verdict = play.verdict(Case::SilentTimer, (SHARE, SHARE), SHARE);
-        assert_eq!(verdict == "right", fate == Fate::Answered, "{verdict}");
+        assert_eq!(verdict == "right", fate == InjectedFault::Answered, "{verdict}");
     }
 }
 

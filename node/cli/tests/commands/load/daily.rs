@@ -7,7 +7,7 @@ use client::InsuranceStatus as Status;
 use client::v1::ExportTable::{self, Book, Institutions, Persons};
 use client::v1::StatusRequest;
 use client::v1::cluster_client::ClusterClient;
-use node::offline::data_dir::Expected;
+use node::offline::data_dir::ExpectedDirState;
 use node::{Node, Settings};
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
@@ -292,7 +292,8 @@ async fn below_the_level_of_its_reports_the_job_works_and_fails_by_its_exit_code
     let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases/0.7.0.tar.gz");
     let tar = std::process::Command::new("tar").args(["-xzf", archive, "-C"]).arg(data.path()).status();
     assert!(tar.expect("tar runs").success());
-    let node = Node::start(Settings { expected: Expected::Copied, ..settings(NODE, data.path()) }).await;
+    let node =
+        Node::start(Settings { expected: ExpectedDirState::Copied, ..settings(NODE, data.path()) }).await;
     let node = node.expect("it starts");
     let folder =
         tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir().expect("a folder");

@@ -1,6 +1,6 @@
 use super::*;
 use crate::raft::entry_format::read_entry;
-use crate::raft::log::chain::{Chain, Conflict};
+use crate::raft::log::chain::{Conflict, ReconstructedLog};
 use crate::raft::promises::log_id;
 use crate::raft::types::{self, Entry};
 use bytes::Bytes;
@@ -70,13 +70,13 @@ fn a_new_log_keeps_the_vote_and_every_entry_that_the_state_lacks_whichever_byte_
     let mut repaired = 0;
     let mut unknown = 0;
     let found = log_files(&intact).expect("its files");
-    assert!(found.len() > 2 && !Salvage::read(&intact).expect("read").is_damaged());
+    assert!(found.len() > 2 && !SalvagedLog::read(&intact).expect("read").is_damaged());
     for (number, LogFile { path, .. }) in found.iter().enumerate() {
         for offset in (0..std::fs::read(path).expect("read").len()).step_by(5) {
             let (_root, dir) = write_log();
             flip(&log_files(&dir).expect("its files")[number].path, offset);
-            let salvage = Salvage::read(&dir).expect("read");
-            let Some(required) = salvage.required_index() else {
+            let salvage = SalvagedLog::read(&dir).expect("read");
+            let Some(required) = salvage.required_applied_index() else {
                 assert!(salvage.last().is_some_and(|last| last.index >= LAST - 1), "only the end is unknown");
                 unknown += 1;
                 continue;
@@ -93,9 +93,9 @@ fn a_new_log_keeps_the_vote_and_every_entry_that_the_state_lacks_whichever_byte_
 
 fn assert_damaged_and_repairable(dir: &Path) {
     assert!(matches!(LogStore::open(dir, 1, SETTINGS), Err(Fault::Corrupt { .. })));
-    let salvage = Salvage::read(dir).expect("read");
+    let salvage = SalvagedLog::read(dir).expect("read");
     assert!(salvage.is_damaged());
-    let required = salvage.required_index().expect("the end is known");
+    let required = salvage.required_applied_index().expect("the end is known");
     salvage.rewrite(1, &salvage.after(Some(id(required))), SETTINGS).expect("written");
     assert_eq!(contents(dir).ids, Vec::from_iter((required + 1..=LAST).map(id)));
 }
@@ -120,12 +120,12 @@ fn a_lost_first_file_is_damage_that_a_new_log_repairs() {
 fn entries_after_an_overruled_one_are_dropped_and_the_vote_never_goes_back() {
     let (_root, dir) = write_log();
     let applied = LogId { term: 4, node: 3, index: 8 };
-    let salvage = Salvage::read(&dir).expect("read");
+    let salvage = SalvagedLog::read(&dir).expect("read");
     salvage.rewrite(1, &salvage.after(Some(applied)), SETTINGS).expect("written");
     let vote = Some(VoteBytes { term: 4, node: 3, committed: false });
     assert_eq!(contents(&dir), LogContents { vote, purged: 8, ids: vec![] });
     std::fs::write(dir.with_file_name("VOTE"), "damaged").expect("written");
-    assert!(!Salvage::read(&dir).expect("read").has_vote());
+    assert!(!SalvagedLog::read(&dir).expect("read").has_vote());
 }
 
 #[test]
@@ -135,14 +135,16 @@ fn damaged_logs_complete_one_another_without_an_overruled_entry() {
     let damaged = |number: usize, offset| {
         let (root, dir) = write_log();
         flip(&log_files(&dir).expect("its files")[number].path, offset);
-        (Salvage::read(&dir).expect("read"), root)
+        (SalvagedLog::read(&dir).expect("read"), root)
     };
     let (other, _root) = damaged(0, 0);
     for (number, LogFile { path, .. }) in found.iter().enumerate().skip(1) {
         for offset in (0..std::fs::read(path).expect("read").len()).step_by(17) {
             let (first, _root) = damaged(number, offset);
             for index in 0..=LAST {
-                let of = |logs: &[&Salvage]| Salvage::entry_of(logs, index).map(|location| location.id);
+                let of = |logs: &[&SalvagedLog]| {
+                    SalvagedLog::most_advanced_entry_at(logs, index).map(|location| location.id)
+                };
                 assert!(
                     of(&[&first]).is_none_or(|found| found == id(index)),
                     "{number} at {offset}: {index}"
@@ -154,9 +156,10 @@ fn damaged_logs_complete_one_another_without_an_overruled_entry() {
 }
 
 /// Fills the holes of the log that ends in `last` from another one.
-fn complete(own: &Salvage, lender: &Salvage, last: LogId) -> Chain {
+fn complete(own: &SalvagedLog, lender: &SalvagedLog, last: LogId) -> ReconstructedLog {
     let committed: Vec<LogId> = own.committed_ids().collect();
-    let mut chain = Chain::new(Some(last), &committed, own.purged).expect("it has the committed entries");
+    let mut chain =
+        ReconstructedLog::new(Some(last), &committed, own.purged).expect("it has the committed entries");
     let mut borrowed = Vec::new();
     while chain.extend(own.runs().chain(&borrowed)) == Ok(true) || borrowed.is_empty() {
         let Some(hole) = chain.last_hole() else { break };
@@ -173,12 +176,12 @@ fn a_damaged_peer_completes_a_log_and_no_truncated_entry_comes_back_whichever_by
     let (_root, other) = write_log();
     let found = log_files(&other).expect("its files");
     flip(&found[0].path, 0);
-    let lender = Salvage::read(&other).expect("read");
+    let lender = SalvagedLog::read(&other).expect("read");
     for (number, LogFile { path, .. }) in found.iter().enumerate() {
         for offset in (0..std::fs::read(path).expect("read").len()).step_by(13) {
             let (_root, dir) = write_log();
             flip(&log_files(&dir).expect("its files")[number].path, offset);
-            let own = Salvage::read(&dir).expect("read");
+            let own = SalvagedLog::read(&dir).expect("read");
             own.rewrite(1, &complete(&own, &lender, id(LAST)).into_log(), SETTINGS).expect("written");
             let expected = LogContents { vote: Some(VOTE), purged: 0, ids: (0..=LAST).map(id).collect() };
             assert_eq!(contents(&dir), expected, "{number} at {offset}");
@@ -189,10 +192,11 @@ fn a_damaged_peer_completes_a_log_and_no_truncated_entry_comes_back_whichever_by
 #[test]
 fn a_log_without_a_committed_entry_is_refused() {
     let (_root, dir) = write_log();
-    let log = Salvage::read(&dir).expect("read");
+    let log = SalvagedLog::read(&dir).expect("read");
     let committed = LogId { term: 2, node: 1, index: 6 };
-    assert_eq!(Chain::new(Some(id(5)), &[committed], None).err(), Some(Conflict { index: 6 }));
-    let mut chain = Chain::new(Some(id(LAST)), &[committed], None).expect("nothing is known against it");
+    assert_eq!(ReconstructedLog::new(Some(id(5)), &[committed], None).err(), Some(Conflict { index: 6 }));
+    let mut chain =
+        ReconstructedLog::new(Some(id(LAST)), &[committed], None).expect("nothing is known against it");
     assert_eq!(chain.extend(log.runs()), Err(Conflict { index: 6 }));
 }
 
@@ -204,7 +208,7 @@ fn a_cut_is_a_torn_write_unless_it_takes_a_synced_entry_or_a_vote() {
         let (_root, dir) = write_log();
         SyncedMark::next_to(&dir).advance(Promise::new(VOTE, Some(id(synced))));
         VoteCopy::next_to(&dir).write(vote).expect("written");
-        let last = Salvage::read(&dir).expect("read").run.entries[&LAST].clone();
+        let last = SalvagedLog::read(&dir).expect("read").run.entries[&LAST].clone();
         for later in log_files(&dir).expect("its files").iter().filter(|file| *file.path > *last.file) {
             std::fs::remove_file(&later.path).expect("removed");
         }
@@ -214,8 +218,8 @@ fn a_cut_is_a_torn_write_unless_it_takes_a_synced_entry_or_a_vote() {
             .and_then(|file| file.set_len(last.bytes.end - 1))
             .expect("cut");
         assert_eq!(LogStore::open(&dir, 1, SETTINGS).is_err(), is_damage, "{synced}, {vote:?}");
-        let log = Salvage::read(&dir).expect("read");
-        assert_eq!((log.is_damaged(), log.required_index().is_none()), (is_damage, is_damage));
+        let log = SalvagedLog::read(&dir).expect("read");
+        assert_eq!((log.is_damaged(), log.required_applied_index().is_none()), (is_damage, is_damage));
     }
 }
 
@@ -237,7 +241,7 @@ fn a_membership_counts_until_it_is_truncated_or_its_successor_is_committed() {
         ("truncated", vec![truncate(), commit()], &[2, 3, 4]),
         ("perhaps truncated", vec![damage(), commit(), append(3, 8, &[1, 2, 3])], &[2, 3, 4, 5]),
     ] {
-        let mut log = Salvage::default();
+        let mut log = SalvagedLog::default();
         for record in [append(1, 1, &[1, 2, 3, 4]), append(1, 2, &[1, 2, 3, 5])].into_iter().chain(records) {
             match record {
                 Some(action) => log.add_record(Record::Action(action), &Path::new("log").into(), 0..0),

@@ -5,7 +5,7 @@
 
 use crate::listener::Origin;
 use crate::service::long_answer::{self, Kind, ResponseSender};
-use crate::service::shared::{Shared, until_stop};
+use crate::service::shared::{NodeContext, until_stop};
 use crate::service::{fault_status, task_status};
 use ::ledger::State;
 use proto::status;
@@ -30,11 +30,11 @@ pub(super) trait AccountList: Send + 'static {
     /// Adds the rows of some persons, from the one in row `first` on. Returns the row of the next person.
     fn read(&mut self, state: &State, first: usize, rows: &mut Vec<Self::Row>) -> usize;
 
-    fn message(&self, part: Part<Self::Row>) -> Self::Message;
+    fn message(&self, part: ListChunk<Self::Row>) -> Self::Message;
 }
 
 /// The fields that the messages of all lists have.
-pub(super) struct Part<R> {
+pub(super) struct ListChunk<R> {
     pub header: Option<pb::ReplyHeader>,
     pub rows: Vec<R>,
     pub last: bool,
@@ -42,22 +42,22 @@ pub(super) struct Part<R> {
 
 /// Begins to send a list, unless the budget has no room for it.
 pub(super) fn open<L: AccountList>(
-    shared: &Arc<Shared>,
+    shared: &Arc<NodeContext>,
     origin: Origin,
     list: L,
 ) -> Result<BoxStream<L::Message>, Status> {
     let owned = shared.clone();
     long_answer::open(&shared.limits.answers, origin, Kind::AccountList, async move |sender| {
         tokio::select! {
-            result = send_parts(&owned, list, &sender) => result,
+            result = send_chunks(&owned, list, &sender) => result,
             () = until_stop(owned.stopping.clone()) => Err(status::status(Reason::NodeStopping, "")),
         }
     })
 }
 
 /// Sends the index, then the rows step by step, and then the last message.
-async fn send_parts<L: AccountList>(
-    shared: &Shared,
+async fn send_chunks<L: AccountList>(
+    shared: &NodeContext,
     mut list: L,
     sender: &ResponseSender<L::Message>,
 ) -> Result<(), Status> {
@@ -70,7 +70,7 @@ async fn send_parts<L: AccountList>(
         ..shared.read(|state| shared.reply_header(state)).await?
     });
     view.read(|state| list.begin(state));
-    sender.send(list.message(Part { header, rows: Vec::new(), last: false })).await?;
+    sender.send(list.message(ListChunk { header, rows: Vec::new(), last: false })).await?;
 
     let persons = view.read(|state| state.persons.len());
     let mut next = 0;
@@ -84,9 +84,9 @@ async fn send_parts<L: AccountList>(
         let rows;
         (view, list, next, rows) = step.await.map_err(task_status)?;
         if !rows.is_empty() || last_sent.elapsed() >= KEEP_ALIVE_INTERVAL {
-            sender.send(list.message(Part { header, rows, last: false })).await?;
+            sender.send(list.message(ListChunk { header, rows, last: false })).await?;
             last_sent = Instant::now();
         }
     }
-    sender.send(list.message(Part { header, rows: Vec::new(), last: true })).await
+    sender.send(list.message(ListChunk { header, rows: Vec::new(), last: true })).await
 }

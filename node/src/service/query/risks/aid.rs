@@ -39,7 +39,7 @@ pub fn parts(state: &State, viewer: &Viewer, payment: PaymentNo) -> Vec<pb::AidP
         };
         if viewer.may_see(state, leg.relation) {
             part.kinship = wire::relation_to_proto(state, leg.relation).kinship;
-            part.staff = clerk_of(state, leg.relation);
+            part.staff = binding_clerk(state, leg.relation);
         }
         parts.push(part);
     }
@@ -47,7 +47,7 @@ pub fn parts(state: &State, viewer: &Viewer, payment: PaymentNo) -> Vec<pb::AidP
 }
 
 /// The clerk who has bound a relation. Empty if there is none.
-fn clerk_of(state: &State, relation: RelationNo) -> String {
+fn binding_clerk(state: &State, relation: RelationNo) -> String {
     let sender =
         state.find_submission(state.relations.key(relation).0).map(|submission| state.sender(submission));
     let staff = sender.and_then(|sender| {

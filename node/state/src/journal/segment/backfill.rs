@@ -24,7 +24,7 @@ const FOLDER: &str = "backfill";
 const INCOMING_FILE: &str = "INCOMING";
 /// A backfill file takes at most this fraction (1/n) of the retention limit, because files are pruned as a
 /// whole.
-const MIN_FILES_IN_LIMIT: u64 = 8;
+const RETENTION_TO_FILE_RATIO: u64 = 8;
 
 /// A file that has all records from its first index up to `last`.
 #[derive(Clone)]
@@ -97,7 +97,7 @@ impl Backfills {
     }
 
     /// The first file that ends at this index or later.
-    pub(crate) fn first_after(&self, index: u64) -> Option<&BackfillFile> {
+    pub(crate) fn first_file_from_index(&self, index: u64) -> Option<&BackfillFile> {
         self.after(index).first()
     }
 }
@@ -208,7 +208,7 @@ impl BackfillWriter {
 
     /// The bytes that may still be added before the file should be finished.
     pub fn room(&self) -> u64 {
-        let share = self.journal.keep_bytes.map_or(u64::MAX, |bytes| bytes / MIN_FILES_IN_LIMIT);
+        let share = self.journal.keep_bytes.map_or(u64::MAX, |bytes| bytes / RETENTION_TO_FILE_RATIO);
         self.journal.segment_bytes.min(share).saturating_sub(self.length)
     }
 
@@ -236,6 +236,6 @@ impl BackfillWriter {
             let files = Arc::make_mut(&mut backfills.0);
             files.insert(files.partition_point(|other| other.last < self.first), file);
         }
-        self.journal.prune_backfills(self.journal.newest_expired())
+        self.journal.prune_backfills(self.journal.update_expired_index())
     }
 }

@@ -2,8 +2,8 @@
 
 use super::repair::{rebuild_mark, repair_head};
 use super::{
-    FIRST_RECORD_OFFSET, MARK_FILE, Mark, Segment, SegmentEnd, add_gap, corrupt, first_index_of, read_head,
-    read_mark, scan, segment_path,
+    DurableMark, FIRST_RECORD_OFFSET, MARK_FILE, Segment, SegmentEnd, add_gap, corrupt, first_index_of,
+    read_head, read_mark, scan, segment_path,
 };
 use crate::files;
 use host::fault::Fault;
@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 /// The journal as it was found on disk.
 pub(crate) struct OpenedJournal {
-    pub(crate) mark: Mark,
+    pub(crate) mark: DurableMark,
     pub(crate) segments: Vec<Segment>,
     /// The last index that MARK or a record after it covers.
     pub(crate) covered: u64,
@@ -118,7 +118,7 @@ pub(crate) fn open_all(
 }
 
 /// The first index and the path of each segment, in order. Fails if a segment that MARK names is missing.
-fn segment_files(dir: &Path, mark: &Mark) -> Result<Vec<(u64, PathBuf)>, Fault> {
+fn segment_files(dir: &Path, mark: &DurableMark) -> Result<Vec<(u64, PathBuf)>, Fault> {
     let mut found = Vec::new();
     for (name, path) in files::list(dir)? {
         match first_index_of(&name) {

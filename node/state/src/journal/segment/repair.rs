@@ -5,8 +5,8 @@
 //! from all segments.
 
 use super::{
-    FIRST_RECORD_OFFSET, JournalFiles, Mark, NextRecord, RecordReader, Segment, SegmentEnd, StoredRecord,
-    add_gap, corrupt, encode_head, first_index_of, read_head, scan, write_mark,
+    DurableMark, FIRST_RECORD_OFFSET, JournalFiles, NextRecord, RecordReader, Segment, SegmentEnd,
+    StoredRecord, add_gap, corrupt, encode_head, first_index_of, read_head, scan, write_mark,
 };
 use crate::files;
 use crate::repair::{RepairRequest, Repairs, ScrubStep};
@@ -47,7 +47,8 @@ impl SegmentScrub {
             return journal.segment_with_previous(self.first);
         }
         let backfills = journal.backfills();
-        let file = backfills.first_after(self.first).filter(|file| file.segment.first == self.first)?;
+        let file =
+            backfills.first_file_from_index(self.first).filter(|file| file.segment.first == self.first)?;
         Some((file.segment.clone(), None))
     }
 
@@ -175,7 +176,7 @@ pub(super) fn repair_head(path: &Path, first: u64, previous: Option<SegmentEnd>)
 }
 
 /// Rebuilds MARK from the segments.
-pub(super) fn rebuild_mark(dir: &Path) -> Result<Mark, Fault> {
+pub(super) fn rebuild_mark(dir: &Path) -> Result<DurableMark, Fault> {
     let mark = derive_mark(dir)?;
     write_mark(dir, &mark)?;
     Ok(mark)
@@ -183,9 +184,9 @@ pub(super) fn rebuild_mark(dir: &Path) -> Result<Mark, Fault> {
 
 /// Derives MARK from the segments. An index without a record may be an entry without transactions, or part of
 /// a gap. Only the lost MARK could tell which, so all such indexes count as gaps.
-pub(crate) fn derive_mark(dir: &Path) -> Result<Mark, Fault> {
+pub(crate) fn derive_mark(dir: &Path) -> Result<DurableMark, Fault> {
     // The first entry of a cluster has no transactions.
-    let mut mark = Mark { covered: 1, ..Mark::default() };
+    let mut mark = DurableMark { covered: 1, ..DurableMark::default() };
     for (name, path) in files::list(dir)? {
         let Some(first) = first_index_of(&name) else { continue };
         let file = File::open(&path).and_then(|file| host::sync_data(&file, &path).and(file.metadata()));

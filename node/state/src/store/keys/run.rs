@@ -12,7 +12,7 @@
 
 use crate::files::{crc_of, read_fault, strip_checksum};
 use crate::store::block_id::{Block, BlockKind};
-use crate::store::blocks::Blocks;
+use crate::store::blocks::BlockAccess;
 use host::fault::Fault;
 use ledger::state::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, StoredKey};
 use std::fs::File;
@@ -38,7 +38,7 @@ const FILTER_BITS_PER_KEY: u64 = 10;
 const FILTER_PROBES: u64 = 7;
 /// A run with more hashed keys has no Bloom filter. Saving one block read would not be worth the filter's
 /// memory.
-const MAX_FILTERED_KEYS: usize = 16 << 20;
+const MAX_BLOOM_FILTER_KEYS: usize = 16 << 20;
 /// An entry of an index: a first key, an offset and a length.
 const INDEX_ENTRY_BYTES: usize = 32;
 /// Entries in an index.
@@ -66,7 +66,7 @@ struct BloomFilter(Vec<u64>);
 
 impl BloomFilter {
     fn new(hashes: usize) -> BloomFilter {
-        let hashes = if hashes <= MAX_FILTERED_KEYS { hashes } else { 0 };
+        let hashes = if hashes <= MAX_BLOOM_FILTER_KEYS { hashes } else { 0 };
         BloomFilter(vec![0; (hashes as u64 * FILTER_BITS_PER_KEY).div_ceil(64) as usize])
     }
 
@@ -96,32 +96,32 @@ impl BloomFilter {
 
 /// A key as integers that sort in the same order. They compare several times faster than its bytes.
 #[inline]
-pub(super) fn sort_key(key: &StoredKey) -> (u128, u32) {
+pub(super) fn key_as_integers(key: &StoredKey) -> (u128, u32) {
     let [high @ .., a, b, c, d] = *key;
     (u128::from_be_bytes(high), u32::from_be_bytes([a, b, c, d]))
 }
 
 fn shared_prefix_len(key: &StoredKey, other: &StoredKey) -> usize {
-    let (high, low) = sort_key(key);
-    let (other_high, other_low) = sort_key(other);
+    let (high, low) = key_as_integers(key);
+    let (other_high, other_low) = key_as_integers(other);
     let low_bits = if high == other_high { (low ^ other_low).leading_zeros() } else { 0 };
     ((high ^ other_high).leading_zeros() + low_bits) as usize / 8
 }
 
 fn len_without_trailing_zeros(key: &StoredKey) -> usize {
-    let (high, low) = sort_key(key);
+    let (high, low) = key_as_integers(key);
     let high_bits = if low == 0 { high.trailing_zeros() } else { 0 };
     KEY_BYTES - (low.trailing_zeros() + high_bits) as usize / 8
 }
 
 /// The entries of an index or of the top index.
-fn entries(index: &[u8]) -> &[[u8; INDEX_ENTRY_BYTES]] {
+fn index_entries(index: &[u8]) -> &[[u8; INDEX_ENTRY_BYTES]] {
     index.as_chunks().0
 }
 
 /// The number of the last entry whose first key is not greater than this one, or 0.
 fn find_entry(index: &[u8], key: &StoredKey) -> usize {
-    entries(index).partition_point(|entry| entry[..KEY_BYTES] <= key[..]).saturating_sub(1)
+    index_entries(index).partition_point(|entry| entry[..KEY_BYTES] <= key[..]).saturating_sub(1)
 }
 
 /// A run that is open.
@@ -214,19 +214,19 @@ impl Run {
         self: &Arc<Run>,
         from: &StoredKey,
         until: &StoredKey,
-        blocks: &Blocks,
+        blocks: &BlockAccess,
     ) -> Result<bool, Fault> {
         let set = from[0];
         let mut next_set = MIN_KEY;
         next_set[0] = set.saturating_add(1);
-        if sort_key(until) > sort_key(&next_set) {
+        if key_as_integers(until) > key_as_integers(&next_set) {
             return Ok(true);
         }
-        Ok(self.last_key(set, blocks)?.is_some_and(|last| sort_key(&last) >= sort_key(from)))
+        Ok(self.last_key(set, blocks)?.is_some_and(|last| key_as_integers(&last) >= key_as_integers(from)))
     }
 
     /// The last key or tombstone of a set.
-    fn last_key(self: &Arc<Run>, set: u8, blocks: &Blocks) -> Result<Option<StoredKey>, Fault> {
+    fn last_key(self: &Arc<Run>, set: u8, blocks: &BlockAccess) -> Result<Option<StoredKey>, Fault> {
         let cached = &self.last_keys[usize::from(set)];
         if let Some(last) = cached.get() {
             return Ok(*last);
@@ -243,7 +243,7 @@ impl Run {
     }
 
     /// Reads and verifies the block or the index that an entry names.
-    fn read(&self, entry: &[u8; INDEX_ENTRY_BYTES], blocks: &Blocks) -> Result<Block, Fault> {
+    fn read(&self, entry: &[u8; INDEX_ENTRY_BYTES], blocks: &BlockAccess) -> Result<Block, Fault> {
         let (offset, length) = entry[KEY_BYTES..].split_at(size_of::<u64>());
         let offset = u64::from_le_bytes(offset.try_into().expect("the field has eight bytes"));
         let length = u32::from_le_bytes(length.try_into().expect("the field has four bytes")) as usize;
@@ -265,21 +265,21 @@ impl Run {
     /// Verifies an index and its blocks on the disk, and returns their size. After the last index, it
     /// verifies the top index, and returns none.
     pub(super) fn verify_index(&self, index: usize) -> Result<Option<u64>, Fault> {
-        let Some(entry) = entries(&self.top_index).get(index) else {
+        let Some(entry) = index_entries(&self.top_index).get(index) else {
             let file = self.file.try_clone().map_err(|e| Fault::io("read file", &self.path, e))?;
             return Run::from_file(file, &self.path, self.number).map(|_| None);
         };
-        let index = self.read(entry, &Blocks::UNCACHED)?;
+        let index = self.read(entry, &BlockAccess::UNCACHED)?;
         let mut bytes = 0;
-        for entry in entries(&index) {
-            bytes += self.read(entry, &Blocks::UNCACHED)?.len() as u64;
+        for entry in index_entries(&index) {
+            bytes += self.read(entry, &BlockAccess::UNCACHED)?.len() as u64;
         }
         Ok(Some(bytes))
     }
 
     /// An index by its number, or none after the last one.
-    fn index(&self, number: usize, blocks: &Blocks) -> Result<Option<Block>, Fault> {
-        let Some(entry) = entries(&self.top_index).get(number) else { return Ok(None) };
+    fn index(&self, number: usize, blocks: &BlockAccess) -> Result<Option<Block>, Fault> {
+        let Some(entry) = index_entries(&self.top_index).get(number) else { return Ok(None) };
         let cached = self.indexes.get(number);
         if let Some(index) = cached.and_then(OnceLock::get) {
             return Ok(Some(index.clone()));
@@ -295,7 +295,7 @@ impl Run {
 /// Reads a run in order.
 pub(super) struct Cursor {
     run: Arc<Run>,
-    blocks: Blocks,
+    blocks: BlockAccess,
     /// The index that is being read, or none at the end.
     index: Option<Block>,
     index_number: usize,
@@ -311,16 +311,16 @@ pub(super) struct Cursor {
 
 impl Cursor {
     /// A cursor at the first key that is not smaller than this one.
-    pub(super) fn new(run: &Arc<Run>, from: &StoredKey, blocks: &Blocks) -> Result<Cursor, Fault> {
+    pub(super) fn new(run: &Arc<Run>, from: &StoredKey, blocks: &BlockAccess) -> Result<Cursor, Fault> {
         let mut cursor = Cursor::at_block_of(run, from, blocks)?;
-        while cursor.next.as_ref().is_some_and(|(key, _)| sort_key(key) < sort_key(from)) {
+        while cursor.next.as_ref().is_some_and(|(key, _)| key_as_integers(key) < key_as_integers(from)) {
             cursor.advance()?;
         }
         Ok(cursor)
     }
 
     /// A cursor at the first key of the block to which this key would belong.
-    fn at_block_of(run: &Arc<Run>, key: &StoredKey, blocks: &Blocks) -> Result<Cursor, Fault> {
+    fn at_block_of(run: &Arc<Run>, key: &StoredKey, blocks: &BlockAccess) -> Result<Cursor, Fault> {
         let index_number = find_entry(&run.top_index, key);
         let index = run.index(index_number, blocks)?;
         let entry = index.as_ref().map_or(0, |index| find_entry(index, key));
@@ -343,7 +343,7 @@ impl Cursor {
         while self.block_offset == self.block.len() {
             self.next = None;
             let Some(index) = &self.index else { return Ok(()) };
-            match entries(index).get(self.entry) {
+            match index_entries(index).get(self.entry) {
                 Some(entry) => {
                     self.block = self.run.read(entry, &self.blocks)?;
                     self.block_offset = 0;
@@ -356,12 +356,12 @@ impl Cursor {
                 }
             }
         }
-        self.decode().ok_or_else(|| corrupt(&self.run.path, 0, "a block is damaged"))
+        self.decode_next_key().ok_or_else(|| corrupt(&self.run.path, 0, "a block is damaged"))
     }
 
     /// Decodes the next key of the block, which shares a prefix with the previous one. Returns none if it is
     /// damaged.
-    fn decode(&mut self) -> Option<()> {
+    fn decode_next_key(&mut self) -> Option<()> {
         let [shared, suffix_len, rest @ ..] = &self.block[self.block_offset..] else { return None };
         let start = usize::from(shared & !TOMBSTONE_BIT);
         let suffix_len = usize::from(*suffix_len);
@@ -462,7 +462,7 @@ impl RunWriter {
         self.close_block()?;
         self.close_index()?;
         let mut index = std::mem::take(&mut self.top_index);
-        let indexes = entries(&index).len() as u64;
+        let indexes = index_entries(&index).len() as u64;
         for word in &self.filter.0 {
             index.extend_from_slice(&word.to_le_bytes());
         }

@@ -1,9 +1,9 @@
 //! Writes, merges and verifies runs by their paths, for an external sort.
 
 use super::KEYS_PER_PROGRESS_STEP;
-use super::run::{Cursor, MIN_KEY, Run, RunWriter, sort_key};
+use super::run::{Cursor, MIN_KEY, Run, RunWriter, key_as_integers};
 use crate::Steps;
-use crate::store::blocks::Blocks;
+use crate::store::blocks::BlockAccess;
 use host::fault::Fault;
 use ledger::state::{HASHED_SET_BIT, KeyChange};
 use std::cmp::Reverse;
@@ -13,11 +13,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The placeholder number for a run that belongs to no store.
-const UNLISTED: u64 = 0;
+const UNLISTED_RUN_NUMBER: u64 = 0;
 
 /// Sorts changes, and writes them as a run.
 pub(crate) fn write(path: &Path, changes: &mut [KeyChange]) -> Result<(), Fault> {
-    changes.sort_unstable_by_key(|(key, _)| sort_key(key));
+    changes.sort_unstable_by_key(|(key, _)| key_as_integers(key));
     let hashes = changes.iter().filter(|(key, _)| key[0] & HASHED_SET_BIT != 0).count();
     let mut writer = RunWriter::create(path, hashes)?;
     for (key, is_added) in changes.iter() {
@@ -32,10 +32,10 @@ pub(crate) fn merge(inputs: &[PathBuf], output: &Path, steps: &Steps) -> Result<
     let mut cursors = Vec::new();
     let mut heap = BinaryHeap::new();
     for (position, path) in inputs.iter().enumerate() {
-        let run = Arc::new(Run::open(path, UNLISTED)?);
+        let run = Arc::new(Run::open(path, UNLISTED_RUN_NUMBER)?);
         hashes += run.hashes as usize;
-        let cursor = Cursor::new(&run, &MIN_KEY, &Blocks::UNCACHED)?;
-        heap.extend(cursor.next.map(|(key, _)| Reverse((sort_key(&key), position))));
+        let cursor = Cursor::new(&run, &MIN_KEY, &BlockAccess::UNCACHED)?;
+        heap.extend(cursor.next.map(|(key, _)| Reverse((key_as_integers(&key), position))));
         cursors.push(cursor);
     }
 
@@ -48,7 +48,7 @@ pub(crate) fn merge(inputs: &[PathBuf], output: &Path, steps: &Steps) -> Result<
         writer.add(&key, is_added)?;
         cursor.advance()?;
         match &cursor.next {
-            Some((key, _)) => *smallest = Reverse((sort_key(key), position)),
+            Some((key, _)) => *smallest = Reverse((key_as_integers(key), position)),
             None => drop(PeekMut::pop(smallest)),
         }
         written += 1;
@@ -62,7 +62,7 @@ pub(crate) fn merge(inputs: &[PathBuf], output: &Path, steps: &Steps) -> Result<
 /// Verifies all checksums of a run, and makes it durable, because its writer may have been stopped before its
 /// sync.
 pub(crate) fn verify(path: &Path, steps: &Steps) -> Result<(), Fault> {
-    let run = Run::open(path, UNLISTED)?;
+    let run = Run::open(path, UNLISTED_RUN_NUMBER)?;
     let mut index = 0;
     while run.verify_index(index)?.is_some() {
         steps.at("keys verified");

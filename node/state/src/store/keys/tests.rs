@@ -31,7 +31,7 @@ fn open(dir: &Path, checkpoint: u64) -> (KeyStore, bool) {
 
 /// Everything in the files.
 fn all_keys(keys: &KeyStore) -> Result<BTreeSet<StoredKey>, Fault> {
-    Ok(keys.runs().range(&[0; 20], &[u8::MAX; 20], usize::MAX, &Blocks::UNCACHED)?.into_iter().collect())
+    Ok(keys.runs().range(&[0; 20], &[u8::MAX; 20], usize::MAX, &BlockAccess::UNCACHED)?.into_iter().collect())
 }
 
 #[test]
@@ -72,14 +72,18 @@ fn keys_are_found_after_merges_and_restarts() {
         }
         assert!(all_keys(&keys).expect("whole") == model, "checkpoint {checkpoint}");
         let from = key(rng.random_range(60..70), rng.random_range(0..3_000), 0);
-        let found = keys.runs().range(&from, &key(69, 0, 0), 7, &Blocks::UNCACHED).expect("whole");
+        let found = keys.runs().range(&from, &key(69, 0, 0), 7, &BlockAccess::UNCACHED).expect("whole");
         let until = key(69, 0, 0).max(from);
         assert!(found.iter().eq(model.range(from..until).take(7)), "checkpoint {checkpoint}");
         let hash = key(HASHED_SET_BIT | 6, rng.random_range(0..3_000) << 40, 0);
         let same_hash =
             model.range(hash..).take_while(|other| other[..HASH_PREFIX_LEN] == hash[..HASH_PREFIX_LEN]);
         assert!(
-            keys.runs().keys_with_same_hash(&hash, &Blocks::UNCACHED).expect("whole").iter().eq(same_hash),
+            keys.runs()
+                .keys_with_same_hash(&hash, &BlockAccess::UNCACHED)
+                .expect("whole")
+                .iter()
+                .eq(same_hash),
             "checkpoint {checkpoint}"
         );
     }
@@ -98,7 +102,7 @@ fn a_range_after_the_last_key_of_its_set_reads_no_block() {
     // A tombstone counts as a key of its run.
     keys.write_changes(vec![(key(68, 8_999, 0), false)], &Steps::default()).expect("written");
     let rest =
-        |set, number| keys.runs().range(&key(set, number, 0), &key(set + 1, 0, 0), 9, &Blocks::UNCACHED);
+        |set, number| keys.runs().range(&key(set, number, 0), &key(set + 1, 0, 0), 9, &BlockAccess::UNCACHED);
     assert_eq!(rest(66, 8_999).expect("whole"), [key(66, 8_999, 0)]);
     assert_eq!(rest(68, 8_998).expect("whole"), [key(68, 8_998, 0)]);
     assert!(rest(67, 0).expect("whole").is_empty());

@@ -61,19 +61,19 @@ impl FileSet {
     }
 
     /// The live bytes of each file.
-    pub(super) fn live(&self) -> impl Iterator<Item = LiveBytes> {
+    pub(super) fn live_bytes_per_file(&self) -> impl Iterator<Item = LiveBytes> {
         self.files.iter().map(|(number, entry)| LiveBytes { file: *number, bytes: entry.live })
     }
 
     /// Counts more live bytes in a file. [`FileSet::open`] must follow.
-    pub(super) fn add_live(&mut self, number: u64, bytes: u64) {
+    pub(super) fn add_live_bytes(&mut self, number: u64, bytes: u64) {
         // An empty part or page counts as one byte, so that its file is kept.
         let live = &mut self.files.entry(number).or_default().live;
         *live = live.saturating_add(bytes.max(1));
     }
 
     /// Counts bytes as stale. A file without live ones is forgotten.
-    pub(super) fn remove_live(&mut self, number: u64, bytes: u64) {
+    pub(super) fn remove_live_bytes(&mut self, number: u64, bytes: u64) {
         if let Some(entry) = self.files.get_mut(&number) {
             entry.live = entry.live.saturating_sub(bytes.max(1));
             if entry.live == 0 {
@@ -153,7 +153,8 @@ impl FileSet {
         let total_bytes: u64 = self.files.values().map(|entry| entry.bytes).sum();
         let live_bytes: u64 = self.files.values().map(|entry| entry.live).sum();
         let is_wasteful = total_bytes > live_bytes.saturating_mul(2).saturating_add(TOLERATED_STALE_BYTES);
-        let mut small: Vec<LiveBytes> = self.live().filter(|live| live.bytes < SMALL_FILE_BYTES).collect();
+        let mut small: Vec<LiveBytes> =
+            self.live_bytes_per_file().filter(|live| live.bytes < SMALL_FILE_BYTES).collect();
         let has_too_many = small.len() > MAX_SMALL_FILES;
 
         let mut candidates = BTreeSet::new();

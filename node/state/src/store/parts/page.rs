@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 pub(super) const MAX_ROWS_PER_PAGE: usize = 128;
 /// The bytes of a row after its name.
-const ROW_BYTES: usize = 56;
+const ROW_BYTES_AFTER_NAME: usize = 56;
 
 /// The location of a part on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,8 +45,8 @@ impl Row {
     }
 }
 
-impl From<&[u8; ROW_BYTES]> for Row {
-    fn from(bytes: &[u8; ROW_BYTES]) -> Row {
+impl From<&[u8; ROW_BYTES_AFTER_NAME]> for Row {
+    fn from(bytes: &[u8; ROW_BYTES_AFTER_NAME]) -> Row {
         let u32_at = |offset: usize| {
             u32::from_le_bytes(bytes[offset..offset + 4].try_into().expect("the field has four bytes"))
         };
@@ -63,7 +63,7 @@ impl From<&[u8; ROW_BYTES]> for Row {
 }
 
 /// The names in a page, each with the rest of its row.
-pub(super) fn rows(mut page: &[u8]) -> impl Iterator<Item = (&[u8], &[u8; ROW_BYTES])> {
+pub(super) fn rows(mut page: &[u8]) -> impl Iterator<Item = (&[u8], &[u8; ROW_BYTES_AFTER_NAME])> {
     std::iter::from_fn(move || {
         let (length, rest) = page.split_first()?;
         let (name, rest) = rest.split_at_checked(usize::from(*length))?;
@@ -105,7 +105,7 @@ impl Page {
     }
 
     /// True if these bytes have the page's checksum.
-    pub(super) fn matches(&self, bytes: &[u8]) -> bool {
+    pub(super) fn checksum_matches(&self, bytes: &[u8]) -> bool {
         crc_of(&[&self.first_name, bytes]) == self.crc
     }
 }

@@ -38,7 +38,7 @@ impl Parts {
     /// Verifies the page to which a name belongs, and its parts. Skips the parts that `skipped` has in the
     /// very same file. Fails if the page itself is damaged.
     pub(crate) fn check_page(&self, name: &[u8], skipped: Option<&Parts>) -> Result<PageCheck, Fault> {
-        let number = self.page_of(name);
+        let number = self.page_number_of(name);
         let Some(page) = self.pages.get(number) else { return Ok(PageCheck::default()) };
         let bytes = self.read_page(page)?;
         let next = self.pages.get(number + 1).map(|next| next.first_name.clone());
@@ -46,7 +46,7 @@ impl Parts {
         let mut shared = BTreeMap::new();
         if let Some(skipped) = skipped {
             // An error only means that fewer parts are skipped.
-            _ = skipped.scan(&page.first_name, self.page_end(number), |name, row| {
+            _ = skipped.scan(&page.first_name, self.page_end_name(number), |name, row| {
                 if self.files.is_same_file(row.location.file, &skipped.files) {
                     shared.insert(name.to_vec(), row.location);
                 }
@@ -122,13 +122,14 @@ impl Parts {
     pub(crate) fn link_intact_into(&self, dir: &Path, hint: &'static str) -> Result<Parts, Fault> {
         self.link_into(dir, hint)?;
         let mut intact = Parts::empty(dir, hint);
-        let mut number = self.newest_file();
+        let mut number = self.newest_file_number();
         let mut rows = Vec::new();
         for (position, page) in self.pages.iter().enumerate() {
             rows.extend(self.check_page(&page.first_name, None).unwrap_or_default().intact);
             if rows.len() >= ROWS_PER_STEP || position + 1 == self.pages.len() {
                 number += 1;
-                intact = intact.with_rows(number, &std::mem::take(&mut rows), &Steps::default())?;
+                intact =
+                    intact.write_pages_for_rows(number, &std::mem::take(&mut rows), &Steps::default())?;
             }
         }
         Ok(intact)

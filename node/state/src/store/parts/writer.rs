@@ -1,7 +1,7 @@
 //! Writes changed parts and their pages into new files. The old files stay as they are.
 
 use super::page::{self, MAX_ROWS_PER_PAGE, Page, PartLocation, Row};
-use super::{END_NAME, PAGES_MAGIC, PARTS_MAGIC, Parts};
+use super::{PAGES_MAGIC, PARTS_MAGIC, Parts, TRAILER_NAME};
 use crate::files::container::{BlockWriter, Layout};
 use crate::{Steps, files};
 use host::fault::Fault;
@@ -16,7 +16,7 @@ use zstd::bulk::{Compressor, Decompressor};
 /// The first bytes of compressed data. No part begins like this.
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 /// Shorter parts are not compressed.
-const MIN_COMPRESSED_BYTES: usize = 256;
+const MIN_BYTES_TO_COMPRESS: usize = 256;
 /// The level of zstd. Level 1 builds a Huffman table for each part: 40 % more time for 2 % fewer bytes.
 const ZSTD_LEVEL: i32 = -1;
 /// A file is full when it has reached this size.
@@ -103,7 +103,7 @@ impl PartWriter {
     pub(crate) fn write_part(&mut self, name: &[u8], bytes: &[u8], changed_at: u64) -> Result<(), Fault> {
         let mut compressed = None;
         if let Some(compressor) = &mut self.compressor
-            && (MIN_COMPRESSED_BYTES..=codec::MAX_VALUE_BYTES).contains(&bytes.len())
+            && (MIN_BYTES_TO_COMPRESS..=codec::MAX_VALUE_BYTES).contains(&bytes.len())
         {
             let result = compressor.compress(bytes);
             compressed = Some(result.map_err(|e| Fault::io("compress part", &self.old.dir, e))?);
@@ -112,11 +112,11 @@ impl PartWriter {
             Some(compressed) if compressed.len() < bytes.len() => compressed,
             _ => bytes,
         };
-        self.write_stored(name, stored, Digest::of(name, bytes), changed_at)
+        self.write_stored_part(name, stored, Digest::of(name, bytes), changed_at)
     }
 
     /// Writes a part that is already in its stored form, which may be compressed.
-    pub(crate) fn write_stored(
+    pub(crate) fn write_stored_part(
         &mut self,
         name: &[u8],
         stored: &[u8],
@@ -152,7 +152,7 @@ impl PartWriter {
         };
         let mut parts = self.old.apply_row_changes(self.number, &self.changes, pages_trailer, steps)?;
 
-        self.writer.append(END_NAME, Some(&parts_trailer))?;
+        self.writer.append(TRAILER_NAME, Some(&parts_trailer))?;
         self.writer.finish()?;
         let path = parts.files.path(self.number);
         parts.files.open_at(self.number, &path.with_extension("tmp"), parts.hint)?;
@@ -162,7 +162,7 @@ impl PartWriter {
 
 impl Parts {
     /// Writes pages for parts that are in this folder already. The rows must be in the order of their names.
-    pub(crate) fn with_rows(
+    pub(crate) fn write_pages_for_rows(
         mut self,
         number: u64,
         rows: &[RowChange],
@@ -197,19 +197,19 @@ impl Parts {
             new.write_pages(&[], &[], changes, number, &mut writer)?;
         }
         for (position, page) in self.pages.iter().enumerate() {
-            let until = self.page_end(position);
+            let until = self.page_end_name(position);
             let change_count = changes.iter().take_while(|(name, _)| &name[..] < until).count();
             if change_count == 0 && !stale.contains(&page.file) {
                 new.pages.push(page.clone());
                 continue;
             }
             steps.at("page written");
-            new.page_files.remove_live(page.file, page.length.into());
+            new.page_files.remove_live_bytes(page.file, page.length.into());
             let (page_changes, remaining) = changes.split_at(change_count);
             new.write_pages(&page.first_name, &self.read_page(page)?, page_changes, number, &mut writer)?;
             changes = remaining;
         }
-        writer.append(END_NAME, Some(&trailer(&new)))?;
+        writer.append(TRAILER_NAME, Some(&trailer(&new)))?;
         writer.finish()?;
         files::rename(&temporary, &path)?;
         new.page_files.open(self.hint)?;
@@ -229,13 +229,13 @@ impl Parts {
         for (name, row) in changes {
             let replaced = match row {
                 Some(row) => {
-                    self.files.add_live(row.location.file, row.location.length.into());
+                    self.files.add_live_bytes(row.location.file, row.location.length.into());
                     rows.insert(name, *row)
                 }
                 None => rows.remove(&name[..]),
             };
             if let Some(Row { location, .. }) = replaced {
-                self.files.remove_live(location.file, location.length.into());
+                self.files.remove_live_bytes(location.file, location.length.into());
             }
         }
         let rows: Vec<(&[u8], Row)> = rows.into_iter().collect();
@@ -251,7 +251,7 @@ impl Parts {
             }
             let page = Page::describe(first, &bytes, number, writer.next_value_offset(first));
             writer.append(first, Some(&bytes))?;
-            self.page_files.add_live(number, page.length.into());
+            self.page_files.add_live_bytes(number, page.length.into());
             self.pages.push(page);
         }
         Ok(())

@@ -1,6 +1,6 @@
 //! The decoder of the extended encoding.
 
-use super::LATER_TYPE_NAME;
+use super::LATER_FIELD_TYPE_NAME;
 use crate::codec::DecodeError::{self, Layout};
 use serde::de::{self, DeserializeSeed, IntoDeserializer, Visitor, value::U32Deserializer};
 
@@ -173,7 +173,7 @@ impl<'de> de::Deserializer<'de> for Decoder<'_, 'de> {
         name: &'static str,
         visitor: V,
     ) -> Result<V::Value, DecodeError> {
-        self.0.has_later_field |= name == LATER_TYPE_NAME;
+        self.0.has_later_field |= name == LATER_FIELD_TYPE_NAME;
         visitor.visit_newtype_struct(self)
     }
 

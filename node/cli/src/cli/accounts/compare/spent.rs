@@ -3,7 +3,7 @@
 //! A book may have booked a payment twice, or kept one that a restore rolled back, and still have the right
 //! frozen amount. Only `spent` reveals such errors.
 
-use super::{Comparison, LEDGER_LINE, SortRow, later, split_sides, sum};
+use super::{Comparison, LEDGER_ROW_LINE_NUMBER, SortRow, later, split_sides, sum};
 use crate::cli::accounts::{fen, not_understood};
 use crate::cli_error::CliError;
 use crate::progress::RowProgress;
@@ -20,10 +20,10 @@ use uuid::Uuid;
 
 pub const COLUMN: &str = "spent";
 /// The name of the difference for programs.
-pub const DIFFERENCE: &str = "other_spent";
+pub const DIFFERENCE_NAME: &str = "other_spent";
 /// The prefix of a bridge's booking references. A bridge's debits count even while the ledger holds the
 /// accounts.
-const BRIDGE_PREFIX: &str = "gongji:";
+const BRIDGE_REFERENCE_PREFIX: &str = "gongji:";
 
 /// The fen that both sides have spent, for one person or for all.
 #[derive(Clone, Copy, Default)]
@@ -90,7 +90,7 @@ impl SpentRows {
 
     fn add_ledger(&mut self, person: &str, fen: i128) -> Result<(), CliError> {
         let fen = i64::try_from(fen).map_err(|_| not_understood())?;
-        self.add(parse_id(person)?, LEDGER_LINE, fen)
+        self.add(parse_id(person)?, LEDGER_ROW_LINE_NUMBER, fen)
     }
 
     fn add(&mut self, person: Uuid, line: u64, fen: i64) -> Result<(), CliError> {
@@ -137,7 +137,7 @@ fn print_difference(person: Uuid, line: Option<u64>, spent: Spent, output: Outpu
     let ledger = yuan::text(spent.ledger);
     if output == Output::Json {
         return show::line(
-            json!({ "difference": DIFFERENCE, "line": line, "person": person, "book": book, "ledger": ledger }),
+            json!({ "difference": DIFFERENCE_NAME, "line": line, "person": person, "book": book, "ledger": ledger }),
         );
     }
     let book = book.unwrap_or_else(|| "–".into());
@@ -173,7 +173,7 @@ fn kind_of(event: &v1::FeedEvent) -> Option<&Kind> {
 /// The fen by which a posting raises what the book must have spent (rule `outside-book`).
 fn spent_by(event: &v1::FeedEvent, posting: &v1::Posting) -> Result<i128, CliError> {
     use PostingKind::*;
-    let is_debit_of_bridge = matches!(kind_of(event), Some(Kind::AccountDebited(debit)) if debit.reference.starts_with(BRIDGE_PREFIX));
+    let is_debit_of_bridge = matches!(kind_of(event), Some(Kind::AccountDebited(debit)) if debit.reference.starts_with(BRIDGE_REFERENCE_PREFIX));
     let sign = match (posting.kind(), posting.outside) {
         (Unspecified, _) => return Err(not_understood()),
         (Spent | PaidOut | Sent, true) => 1,

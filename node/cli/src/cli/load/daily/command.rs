@@ -41,16 +41,16 @@ pub enum Verdict {
 /// The part of a load's JSON that the job needs.
 #[derive(Deserialize)]
 struct Counts {
-    file: Count,
-    rejected: Count,
-    skipped: Option<Count>,
-    passed_over: Option<Count>,
-    left_out: Option<Count>,
+    file: RowCount,
+    rejected: RowCount,
+    skipped: Option<RowCount>,
+    passed_over: Option<RowCount>,
+    left_out: Option<RowCount>,
     not_counted: Option<String>,
 }
 
 #[derive(Deserialize)]
-struct Count {
+struct RowCount {
     rows: u64,
 }
 

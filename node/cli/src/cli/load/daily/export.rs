@@ -14,7 +14,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 /// The suffix of the marker file, which signals that an export is complete.
 pub const MARKER_SUFFIX: &str = ".ok";
 /// The file name prefix of each kind of export.
-const TABLES: [(&str, ExportTable); 3] = [
+const TABLE_PREFIXES: [(&str, ExportTable); 3] = [
     ("persons", ExportTable::Persons),
     ("institutions", ExportTable::Institutions),
     ("book", ExportTable::Book),
@@ -27,7 +27,7 @@ pub const MAX_NAME_BYTES: usize = 200;
 
 /// The table whose export has this name.
 pub fn table_of(name: &OsStr) -> Option<ExportTable> {
-    TABLES
+    TABLE_PREFIXES
         .into_iter()
         .find(|(prefix, _)| name.as_bytes().starts_with(prefix.as_bytes()))
         .map(|(_, table)| table)
@@ -83,7 +83,7 @@ impl Export {
     }
 
     /// The file with the ledger's log indexes before and after its load.
-    fn indexes(&self) -> PathBuf {
+    fn indexes_path(&self) -> PathBuf {
         self.folder.join("indexes")
     }
 
@@ -94,25 +94,25 @@ impl Export {
             return Ok(());
         }
         program::files::replace(
-            &self.indexes(),
+            &self.indexes_path(),
             &format!("{before} {after} {}\n", if has_failed { "failed" } else { "loaded" }),
         )
     }
 
     /// True if any load of it has succeeded.
     pub fn was_loaded(&self) -> bool {
-        std::fs::read_to_string(self.indexes()).is_ok_and(|text| text.contains("loaded"))
+        std::fs::read_to_string(self.indexes_path()).is_ok_and(|text| text.contains("loaded"))
     }
 
     /// True if a restore has lost log entries written during this export's load. Always false for a book,
     /// which is only compared.
     pub fn is_lost(&self, losses: &[Loss]) -> bool {
-        let text = std::fs::read_to_string(self.indexes()).unwrap_or_default();
+        let text = std::fs::read_to_string(self.indexes_path()).unwrap_or_default();
         let indexes: Vec<u64> = text.split_whitespace().filter_map(|index| index.parse().ok()).collect();
         let (before, after) = match indexes[..] {
             [before, after] => (before, after),
             // If the record is unreadable, assume the widest range. A second load is harmless.
-            _ if self.indexes().exists() => (0, u64::MAX),
+            _ if self.indexes_path().exists() => (0, u64::MAX),
             _ => return false,
         };
         self.table != ExportTable::Book
@@ -121,7 +121,7 @@ impl Export {
 
     /// True if `name` is a list that the load has written for review, and not the export itself.
     pub fn is_review_file(&self, name: &OsStr) -> bool {
-        is_list(name) && !name.as_bytes().starts_with(self.name.as_bytes())
+        is_review_list(name) && !name.as_bytes().starts_with(self.name.as_bytes())
     }
 
     /// True if loading this export supersedes the failed one.
@@ -132,6 +132,6 @@ impl Export {
 }
 
 /// True for the name of a list of rejected rows, conflicts or waiting rows.
-fn is_list(name: &OsStr) -> bool {
+fn is_review_list(name: &OsStr) -> bool {
     [".rejects", ".conflicts", ".waiting"].iter().any(|word| name.to_string_lossy().contains(word))
 }

@@ -14,19 +14,19 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsE
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
-const PENDING: &str = "pending";
-const LOADED: &str = "loaded";
-const FAILED: &str = "failed";
-const REVIEW: &str = "review";
-const LOCK: &str = ".lock";
+const PENDING_DIR: &str = "pending";
+const LOADED_DIR: &str = "loaded";
+const FAILED_DIR: &str = "failed";
+const REVIEW_DIR: &str = "review";
+const LOCK_FILE: &str = ".lock";
 /// Entries that are not exports. `lost+found` exists if the folder is a mount point.
-const OWN_NAMES: [&str; 6] = [PENDING, LOADED, FAILED, REVIEW, LOCK, "lost+found"];
+const RESERVED_NAMES: [&str; 6] = [PENDING_DIR, LOADED_DIR, FAILED_DIR, REVIEW_DIR, LOCK_FILE, "lost+found"];
 
 /// The mode of the job's subfolders. Their files hold identity numbers, and keep whatever mode the sender
 /// gave them.
-const PRIVATE: u32 = 0o700;
+const PRIVATE_DIR_MODE: u32 = 0o700;
 /// The file mode bits that give other users any access.
-const OTHERS: u32 = 0o007;
+const OTHER_USERS_MODE_BITS: u32 = 0o007;
 
 /// A file that needs an operator's attention.
 pub struct Problem {
@@ -42,8 +42,8 @@ pub struct Folder {
 }
 
 fn make_private(path: &Path) -> Result<(), CliError> {
-    let made = DirBuilder::new().recursive(true).mode(PRIVATE).create(path);
-    made.and_then(|()| fs::set_permissions(path, Permissions::from_mode(PRIVATE)))
+    let made = DirBuilder::new().recursive(true).mode(PRIVATE_DIR_MODE).create(path);
+    made.and_then(|()| fs::set_permissions(path, Permissions::from_mode(PRIVATE_DIR_MODE)))
         .map_err(|error| io_error("write", path, &error))
 }
 
@@ -79,12 +79,15 @@ impl Folder {
         program::require_owner(path)?;
         let path = fs::canonicalize(path).map_err(|error| io_error("read", path, &error))?;
         let place = path.display();
-        if path.metadata().is_ok_and(|metadata| metadata.is_dir() && metadata.mode() & OTHERS != 0) {
+        if path
+            .metadata()
+            .is_ok_and(|metadata| metadata.is_dir() && metadata.mode() & OTHER_USERS_MODE_BITS != 0)
+        {
             let error = CliError::usage(tr!("the folder {place} is open to other users", place));
             return Err(error.next(format!("chmod o= {place}")));
         }
 
-        let lock_path = path.join(LOCK);
+        let lock_path = path.join(LOCK_FILE);
         let lock = File::options().read(true).append(true).create(true).mode(0o600).open(&lock_path);
         let lock = lock.map_err(|error| io_error("write", &lock_path, &error))?;
         lock.try_lock().map_err(|error| match error {
@@ -94,7 +97,7 @@ impl Folder {
             }
             TryLockError::Error(error) => io_error("write", &lock_path, &error),
         })?;
-        for name in [PENDING, LOADED, FAILED, REVIEW] {
+        for name in [PENDING_DIR, LOADED_DIR, FAILED_DIR, REVIEW_DIR] {
             make_private(&path.join(name))?;
         }
         Ok(Folder { path, lock })
@@ -102,7 +105,7 @@ impl Folder {
 
     /// The lock, for a child process. If the job is killed, no other run begins before that child has ended.
     pub fn share_lock(&self) -> Result<File, CliError> {
-        self.lock.try_clone().map_err(|error| io_error("read", &self.path.join(LOCK), &error))
+        self.lock.try_clone().map_err(|error| io_error("read", &self.path.join(LOCK_FILE), &error))
     }
 
     fn exports(&self, stage: &str) -> Result<Vec<Export>, CliError> {
@@ -113,7 +116,7 @@ impl Folder {
     /// Deletes the finished exports that were picked up more than `keep` ago.
     pub fn prune(&self, keep: Duration) -> Result<(), CliError> {
         let oldest = format_time(time_of_day() - keep);
-        for stage in [LOADED, FAILED, REVIEW] {
+        for stage in [LOADED_DIR, FAILED_DIR, REVIEW_DIR] {
             for export in self.exports(stage)?.iter().filter(|export| export.taken < oldest) {
                 remove(&export.folder)?;
             }
@@ -124,12 +127,12 @@ impl Folder {
     /// Moves each complete export to `pending`. Returns the files that will not be taken unless somebody
     /// acts.
     pub fn enqueue_exports(&self, max_wait: Duration) -> Result<Vec<Problem>, CliError> {
-        for export in self.exports(PENDING)?.iter().filter(|export| !is_file(&export.file())) {
-            self.take_file(export)?;
+        for export in self.exports(PENDING_DIR)?.iter().filter(|export| !is_file(&export.file())) {
+            self.move_file_to_marker(export)?;
         }
         let mut problems = Vec::new();
         let mut names = names(&self.path)?;
-        names.retain(|name| !OWN_NAMES.iter().any(|own| name == own));
+        names.retain(|name| !RESERVED_NAMES.iter().any(|own| name == own));
         for name in &names {
             let path = self.path.join(name);
             let marker = with_suffix(&path, MARKER_SUFFIX);
@@ -152,7 +155,7 @@ impl Folder {
                 }
                 text
             } else if table.is_some() && is_file(&path) && name.len() <= MAX_NAME_BYTES {
-                self.take(name, &marker)?;
+                self.enqueue_export(name, &marker)?;
                 continue;
             } else {
                 tr!(
@@ -167,17 +170,18 @@ impl Folder {
     }
 
     /// Moves an export to `pending`, marker first, so that no marker is orphaned.
-    fn take(&self, name: &OsStr, marker: &Path) -> Result<(), CliError> {
+    fn enqueue_export(&self, name: &OsStr, marker: &Path) -> Result<(), CliError> {
         let mut folder = OsString::from(format_time(time_of_day()));
         folder.push(name);
-        let export = Export::at(self.path.join(PENDING).join(folder)).expect("it has the name of an export");
+        let export =
+            Export::at(self.path.join(PENDING_DIR).join(folder)).expect("it has the name of an export");
         make_private(&export.folder)?;
         rename(marker, &export.marker())?;
-        self.take_file(&export)
+        self.move_file_to_marker(&export)
     }
 
     /// Moves a file next to its marker, or discards the marker if the file is newer.
-    fn take_file(&self, export: &Export) -> Result<(), CliError> {
+    fn move_file_to_marker(&self, export: &Export) -> Result<(), CliError> {
         let file = self.path.join(&export.name);
         if is_complete(&file, &export.marker()) {
             rename(&file, &export.file())
@@ -189,11 +193,12 @@ impl Folder {
     /// Moves the exports that a restore has lost back to `pending`.
     pub fn requeue_lost(&self, losses: &[Loss]) -> Result<(), CliError> {
         let failed = self.failed()?.into_iter().filter(|export| !export.was_loaded());
-        for export in self.exports(LOADED)?.into_iter().chain(failed).filter(|export| export.is_lost(losses))
+        for export in
+            self.exports(LOADED_DIR)?.into_iter().chain(failed).filter(|export| export.is_lost(losses))
         {
             rename(
                 &export.folder,
-                &self.path.join(PENDING).join(export.folder.file_name().unwrap_or_default()),
+                &self.path.join(PENDING_DIR).join(export.folder.file_name().unwrap_or_default()),
             )?;
         }
         Ok(())
@@ -201,34 +206,34 @@ impl Folder {
 
     /// True while an export that a restore has lost is neither reloaded nor superseded.
     pub fn has_lost_exports(&self, losses: &[Loss]) -> Result<bool, CliError> {
-        Ok(self.exports(PENDING)?.iter().chain(&self.failed()?).any(|export| export.is_lost(losses)))
+        Ok(self.exports(PENDING_DIR)?.iter().chain(&self.failed()?).any(|export| export.is_lost(losses)))
     }
 
     /// The exports that wait for their load, oldest first. Those of the book come last.
     pub fn pending(&self) -> Result<Vec<Export>, CliError> {
-        let mut exports = self.exports(PENDING)?;
+        let mut exports = self.exports(PENDING_DIR)?;
         exports.sort_by_cached_key(|export| (export.table == ExportTable::Book, modified(&export.file())));
         Ok(exports)
     }
 
     /// Moves an export out of `pending`. Returns the new paths of its review files.
-    pub fn file_finished_export(&self, export: &Export, has_failed: bool) -> Result<Vec<PathBuf>, CliError> {
+    pub fn move_finished_export(&self, export: &Export, has_failed: bool) -> Result<Vec<PathBuf>, CliError> {
         let in_stage = |stage| self.path.join(stage).join(export.folder.file_name().unwrap_or_default());
         let mut lists = Vec::new();
         for name in names(&export.folder)?.iter().filter(|name| export.is_review_file(name)) {
-            make_private(&in_stage(REVIEW))?;
-            let list = in_stage(REVIEW).join(name);
+            make_private(&in_stage(REVIEW_DIR))?;
+            let list = in_stage(REVIEW_DIR).join(name);
             rename(&export.folder.join(name), &list)?;
             lists.push(list);
         }
-        rename(&export.folder, &in_stage(if has_failed { FAILED } else { LOADED }))?;
+        rename(&export.folder, &in_stage(if has_failed { FAILED_DIR } else { LOADED_DIR }))?;
         Ok(lists)
     }
 
     /// The failed exports that are neither removed nor superseded.
     fn failed(&self) -> Result<Vec<Export>, CliError> {
-        let loaded = self.exports(LOADED)?;
-        let mut failed = self.exports(FAILED)?;
+        let loaded = self.exports(LOADED_DIR)?;
+        let mut failed = self.exports(FAILED_DIR)?;
         failed.retain(|failed| is_file(&failed.file()) && !loaded.iter().any(|later| later.replaces(failed)));
         Ok(failed)
     }

@@ -13,7 +13,7 @@ use node::host::clock::time_of_day;
 use std::time::SystemTime;
 
 /// The job's name on its province's checklist.
-const PROGRAM: &str = "daily-job";
+const PROGRAM_NAME: &str = "daily-job";
 
 pub struct Reporter {
     client: Client,
@@ -46,11 +46,11 @@ impl Reporter {
 
     fn checklist_entry<'a>(&self, restore: &'a Restore) -> Option<&'a ProgramReport> {
         let mut programs = restore.checklist.iter().flat_map(|list| &list.programs);
-        programs.find(|own| own.office == self.scope.code && own.program == PROGRAM)
+        programs.find(|own| own.office == self.scope.code && own.program == PROGRAM_NAME)
     }
 
     /// The latest restore loss, and earlier ones that the job has not reported.
-    pub fn open_losses<'a>(&self, restore: &'a Restore) -> &'a [Loss] {
+    pub fn unreported_losses<'a>(&self, restore: &'a Restore) -> &'a [Loss] {
         let settled = self.checklist_entry(restore).map_or(0, |own| own.settled_losses as usize);
         &restore.losses[settled.min(restore.losses.len().saturating_sub(1))..]
     }
@@ -71,7 +71,7 @@ impl Reporter {
             return Ok(());
         }
         self.send(ReportRepeated {
-            program: PROGRAM.into(),
+            program: PROGRAM_NAME.into(),
             restored_at: restore.and_then(|last| last.restored_at),
         })
         .await
@@ -81,7 +81,7 @@ impl Reporter {
         self.report(table, true).await
     }
 
-    pub async fn report_agreement(&self) -> Result<(), CliError> {
+    pub async fn report_book_matches(&self) -> Result<(), CliError> {
         self.report(ExportTable::Book, false).await
     }
 

@@ -4,8 +4,8 @@ use super::*;
 use crate::golden::{fuzz_reader, with_file};
 use spreadsheet::testing::check_table;
 
-fn row(id: &str) -> DayRow {
-    DayRow { id: id.into(), ..DayRow::default() }
+fn row(id: &str) -> RowIdentity {
+    RowIdentity { id: id.into(), ..RowIdentity::default() }
 }
 
 fn read(file: &[u8]) -> Result<TheirRows, String> {
@@ -85,7 +85,7 @@ fn differing(rows: &str, ledger: &[(&str, &str, i128)]) -> Vec<String> {
     let mut comparison = read(format!("{headings}\n{rows}").as_bytes()).expect("rows").compare(9);
     for &(id, payment, aid) in ledger {
         comparison
-            .add_row(DayRow { payment: payment.into(), ..row(id) }, Parts::from_array([aid, 0, aid, 0]));
+            .add_row(RowIdentity { payment: payment.into(), ..row(id) }, Parts::from_array([aid, 0, aid, 0]));
     }
     let compared = comparison.finish();
     assert_eq!(compared.is_balanced(), compared.differences.is_empty());
@@ -104,7 +104,7 @@ fn a_refund_with_a_number_of_its_own_is_found_by_its_settlement() {
     let file = "bill,init_setl_id,psn_part_amt,acct_pay,acct_mulaid_pay,psn_cash_pay\nB-1,\\N,9,0,9,0\nB-2,B-1,-2,0,-2,0\n(2 rows)\n";
     let mut comparison = read(file.as_bytes()).expect("rows").compare(9);
     for fen in [900, -200] {
-        let row = DayRow { own_ids: [String::new(), "B-1".into()], ..row("1-0") };
+        let row = RowIdentity { own_ids: [String::new(), "B-1".into()], ..row("1-0") };
         comparison.add_row(row, Parts::from_array([fen, 0, fen, 0]));
     }
     assert!(comparison.finish().is_balanced());
@@ -118,7 +118,7 @@ fn a_bill_is_found_in_its_own_institution() {
         let file = format!("fixmedins_code,bill,{}\n{rows}", AMOUNT_COLUMNS.join(","));
         let mut comparison = read(file.as_bytes()).expect("rows").compare(9);
         for (id, code, fen) in [("1-0", first, 100), ("2-0", second, 200)] {
-            let paid = DayRow {
+            let paid = RowIdentity {
                 payment: id.into(),
                 institution: Institution::new(code),
                 own_ids: [String::new(), "7001".into()],
@@ -178,7 +178,7 @@ fn only_the_compared_columns_are_needed_and_a_day_may_be_empty() {
 #[test]
 fn rows_are_found_by_the_ids_of_the_institution() {
     let paid = |id: &str, own: [&str; 2], fen| {
-        let row = DayRow { own_ids: own.map(str::to_owned), is_refund: fen < 0, ..row(id) };
+        let row = RowIdentity { own_ids: own.map(str::to_owned), is_refund: fen < 0, ..row(id) };
         (row, Parts::from_array([fen, 0, fen, 0]))
     };
     let bill = "410000202610030007";
@@ -225,7 +225,7 @@ fn a_flag_makes_a_refund_of_an_amount_above_zero() {
     let mut comparison = read(file.as_bytes()).expect("rows").compare(9);
     for fen in [900, -200, -100] {
         comparison.add_row(
-            DayRow { own_ids: [String::new(), "B-1".into()], ..row("1-0") },
+            RowIdentity { own_ids: [String::new(), "B-1".into()], ..row("1-0") },
             Parts::from_array([fen, 0, fen, 0]),
         );
     }
@@ -243,7 +243,7 @@ fn refunds_in_parts_may_have_the_id_of_their_payment() {
         for (id, fen) in [("14-7", 900), ("15-0", -100), ("16-0", -200)] {
             let own_ids = [String::new(), "B-2026-17".to_owned()];
             comparison.add_row(
-                DayRow { payment: "14-7".into(), own_ids, ..row(id) },
+                RowIdentity { payment: "14-7".into(), own_ids, ..row(id) },
                 Parts::from_array([fen, 0, 0, fen]),
             );
         }
