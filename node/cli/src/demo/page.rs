@@ -37,8 +37,12 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/records.js", "text/javascript; charset=utf-8", include_str!("page/records.js")),
     ("/words.js", "text/javascript; charset=utf-8", include_str!("page/words.js")),
     ("/story.css", "text/css; charset=utf-8", include_str!("page/story.css")),
-    ("/web/dom.js", "text/javascript; charset=utf-8", include_str!("../../../../client/web/dom.js")),
-    ("/web/typed.js", "text/javascript; charset=utf-8", include_str!("../../../../client/web/typed.js")),
+    ("/client/web/dom.js", "text/javascript; charset=utf-8", include_str!("../../../../client/web/dom.js")),
+    (
+        "/client/web/typed.js",
+        "text/javascript; charset=utf-8",
+        include_str!("../../../../client/web/typed.js"),
+    ),
     ("/console.css", "text/css; charset=utf-8", include_str!("../../../../client/web/console.css")),
     ("/icon.svg", "image/svg+xml", include_str!("../../../../client/web/icon.svg")),
 ];

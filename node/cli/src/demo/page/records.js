@@ -1,6 +1,6 @@
 // Two tables below the places of the story: the entries of Jiangsu's book, and the movements of the open month. They have the
 // payments of all families, so also those from the terminal.
-import { h } from '../../../../web/dom.js';
+import { h } from '../../../../../client/web/dom.js';
 import { money, t } from './words.js';
 
 /**

@@ -1,6 +1,6 @@
 // The picture of the story: her money in three places, as Jiangsu's book has it, and below it the nodes. Its elements
 // last, so that changes can be seen to happen.
-import { h, mark, put } from '../../../../web/dom.js';
+import { h, mark, put } from '../../../../../client/web/dom.js';
 import { fen, money, reader, t, yuan } from './words.js';
 
 /** @typedef {import('./records.js').Book} Book */

@@ -1,8 +1,8 @@
 // A daughter's phone, the counter of a hospital, and Jiangsu's desk. Each button acts as that party does, also if that makes no
 // sense: the ledger, the book or the desk says why it refuses. All figures are read from them afterwards.
 // In the browser, these paths end at the root, where the console's files are served too.
-import { h, mark, put } from '../../../../web/dom.js';
-import { amountOf, plain } from '../../../../web/typed.js';
+import { h, mark, put } from '../../../../../client/web/dom.js';
+import { amountOf, plain } from '../../../../../client/web/typed.js';
 import { bookTable, heading, monthTable } from './records.js';
 import { move, rest, showMoney, showNodes, stage } from './stage.js';
 import { money, reader, t } from './words.js';
