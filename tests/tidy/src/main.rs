@@ -287,7 +287,7 @@ fn the_types_of_the_node_have_their_methods_in_their_own_layer() {
         }
     }
     assert!(checked > 50, "only {checked} blocks were found");
-    assert_eq!(naming("node/src", "impl Shared {"), ["node/src/service/shared.rs"]);
+    assert_eq!(naming("node/src", "impl NodeContext"), ["node/src/service/shared.rs"]);
 }
 
 #[test]

@@ -68,6 +68,10 @@ pub async fn wait_for_repetition(country: &mut Country, first: usize) {
             continue;
         }
         let [lost, successor] = [old, new].map(decision_id);
+        // The donor has heard that her book declined the quota, so it is not asked for again.
+        if item["state"] == "declined" && successor == lost {
+            continue;
+        }
         country
             .ensure(new["outcome"] == "OUTCOME_DONE" && successor != lost, &format!("not repeated: {item}"));
         country.tell(format!("the desk has sent {lost} again, as {successor}"));
