@@ -260,7 +260,13 @@ public class PlatformScenes {
         System.out.println("restore");
         operator.nextLine();
 
-        eventually(() -> platform.resend().isEmpty() && count("gongji_restores") == 1);
+        // The warnings and alerts say why, if the platform does not find the restored ledger.
+        Logger.getLogger("").setLevel(Level.WARNING);
+        eventually(() -> {
+            java.util.List<String> alerts = platform.resend();
+            alerts.forEach(System.err::println);
+            return alerts.isEmpty() && count("gongji_restores") == 1;
+        });
         Scenes.same(count("gongji_bills WHERE unsent_since > 0") == 0, hasBills());
         eventually(() -> timer() == 0 && hasBills());
         stands("lost", SHARE);
