@@ -31,7 +31,7 @@ pub enum LoadCommand {
     Persons {
         #[command(flatten)]
         args: LoadArgs,
-        /// Also write a new csv file with the certificate and the id of each person, for your own database
+        /// Also write a new csv file with the document and the id of each person, for your own database
         #[arg(long, value_name = "FILE")]
         ids_out: Option<PathBuf>,
         #[command(flatten)]

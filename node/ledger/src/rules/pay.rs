@@ -229,7 +229,8 @@ struct RelationShortfall {
 type RelationShortfalls = SmallVec<RelationShortfall, 4>;
 
 /// Plans the legs, in the beneficiary's order of deduction. Relations that have money but may not pay go to
-/// [`Plan::skipped`]. If the payee's area is closed, these are all donors of other provinces.
+/// [`Plan::skipped`]. If the payee's area is closed, every relation with a donor of another province is
+/// skipped.
 fn plan_legs(state: &State, bill: &Charge, plan: &mut Plan, remaining: &mut Fen) -> RelationShortfalls {
     let home = state.home_area(bill.beneficiary);
     let mut shortfalls = RelationShortfalls::new();

@@ -59,7 +59,7 @@ pub struct RequestIds {
     seeds: Vec<Seed>,
     /// The number of seeds from earlier runs.
     earlier_seeds: usize,
-    /// The short keys of the lines that were done.
+    /// `LineKey::short` of each line that was done. They reveal another file of the same name.
     done: HashSet<String>,
     /// The outcomes of ids from earlier seeds, as far as the journal was read.
     outcomes: HashMap<CallerRequest, Outcome>,
