@@ -116,7 +116,8 @@ pub(super) fn refusal(
     message: &str,
 ) -> Status {
     shared.counters.wrong_person_keys.fetch_add(1, Ordering::Relaxed);
-    let (sender, fingerprint) = (sender.name_and_serial(), wire::format_fingerprint(stated));
+    let sender = sender.name_and_serial();
+    let fingerprint = wire::format_fingerprint(stated);
     tracing::error!(sender, fingerprint, "a client has another pseudonymisation key than the ledger");
     status::status(Reason::WrongPersonKey, message)
 }
