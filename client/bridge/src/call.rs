@@ -3,7 +3,7 @@
 use crate::error::{Result, unreadable};
 use client::Yuan;
 use client::v1::{DeclineReason, JoinUndone};
-use program::message;
+use program::text;
 use serde::{Deserialize, Serialize};
 
 /// The id of a person who has no account.
@@ -44,7 +44,7 @@ impl Action {
 
     pub fn of(word: &str) -> Result<Action> {
         let action = Action::ALL.iter().find(|action| action.word() == word);
-        action.copied().ok_or_else(|| unreadable(message!("a value in the bridge's tables")))
+        action.copied().ok_or_else(|| unreadable(text!("a value in the bridge's tables")))
     }
 }
 
@@ -60,7 +60,7 @@ pub fn reason_of(word: &str) -> Option<DeclineReason> {
 
 /// Reads an amount of the API.
 pub fn fen(yuan: &str) -> Result<i64> {
-    yuan.parse::<Yuan>().map(|yuan| yuan.fen().cast_signed()).map_err(|_| unreadable(message!("an amount")))
+    yuan.parse::<Yuan>().map(|yuan| yuan.fen().cast_signed()).map_err(|_| unreadable(text!("an amount")))
 }
 
 /// Reads an amount that may be negative.

@@ -4,9 +4,9 @@
 //! languages, and becomes a [`CliError`] only when it is shown.
 
 use program::CliError;
-use program::i18n::{Message, in_english};
+use program::i18n::{Text, in_english};
 use program::mask::replace_secrets;
-use program::message;
+use program::text;
 use std::fmt;
 
 /// The exit codes of the bridge. The numbers are those of `gongji`.
@@ -32,17 +32,17 @@ pub enum Exit {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BridgeError {
     pub exit: Exit,
-    what: Message,
-    why: Vec<Message>,
+    what: Text,
+    why: Vec<Text>,
     /// The next thing to try. May be empty.
-    next: Message,
+    next: Text,
 }
 
 pub type Result<T> = std::result::Result<T, BridgeError>;
 
 impl BridgeError {
-    pub fn new(exit: Exit, what: impl Into<Message>) -> BridgeError {
-        BridgeError { exit, what: what.into(), why: Vec::new(), next: Message::default() }
+    pub fn new(exit: Exit, what: impl Into<Text>) -> BridgeError {
+        BridgeError { exit, what: what.into(), why: Vec::new(), next: Text::default() }
     }
 
     /// Adds an error of the operating system as a reason.
@@ -54,13 +54,13 @@ impl BridgeError {
 
     /// Makes this error the reason why a larger step has failed.
     #[must_use]
-    pub fn context(mut self, what: Message) -> BridgeError {
+    pub fn context(mut self, what: Text) -> BridgeError {
         self.why.insert(0, std::mem::replace(&mut self.what, what));
         self
     }
 
     #[must_use]
-    pub fn next(self, next: impl Into<Message>) -> BridgeError {
+    pub fn next(self, next: impl Into<Text>) -> BridgeError {
         BridgeError { next: next.into(), ..self }
     }
 
@@ -93,9 +93,9 @@ impl fmt::Display for BridgeError {
 }
 
 /// The error for a value that only a later version of the software can have written.
-pub fn unreadable(what: Message) -> BridgeError {
-    BridgeError::new(Exit::WrongState, message!("this version cannot read {what}", what))
-        .next(message!("upgrade gongji-bridge"))
+pub fn unreadable(what: Text) -> BridgeError {
+    BridgeError::new(Exit::WrongState, text!("this version cannot read {what}", what))
+        .next(text!("upgrade gongji-bridge"))
 }
 
 /// Hides everything that looks like a person's id or an identity number, because databases quote values in

@@ -2,8 +2,8 @@
 
 use crate::error::{BridgeError, Exit, Result};
 use client::Yuan;
-use program::i18n::Message;
-use program::{message, tr};
+use program::i18n::Text;
+use program::{text, tr};
 use std::process::Stdio;
 
 /// The least balance of a test account above its floor, in fen.
@@ -23,10 +23,9 @@ pub struct TestAccount {
     pub closed_account: Option<String>,
 }
 
-pub fn unsuitable_account(what: Message) -> BridgeError {
-    BridgeError::new(Exit::Usage, what).next(message!(
-        "name an account of the book with at least 1.00 yuan, whose owner is not in the ledger"
-    ))
+pub fn unsuitable_account(what: Text) -> BridgeError {
+    BridgeError::new(Exit::Usage, what)
+        .next(text!("name an account of the book with at least 1.00 yuan, whose owner is not in the ledger"))
 }
 
 /// Runs `--pay-command`. Its exit code is ignored, because the command may report a refused payment as an
@@ -35,13 +34,13 @@ pub async fn pay(command: &str) -> Result<()> {
     let mut shell = tokio::process::Command::new("sh");
     shell.args(["-c", command]).stdin(Stdio::null()).stdout(Stdio::null());
     shell.status().await.map(drop).map_err(|error| {
-        BridgeError::new(Exit::InputOutput, message!("cannot run --pay-command")).because(error)
+        BridgeError::new(Exit::InputOutput, text!("cannot run --pay-command")).because(error)
     })
 }
 
 /// The error for a `--pay-command` that fails even with nothing frozen, and so proves nothing.
 pub fn ineffective_pay_command() -> BridgeError {
-    let what = message!("--pay-command pays nothing from the test account, even while nothing is frozen");
+    let what = text!("--pay-command pays nothing from the test account, even while nothing is frozen");
     BridgeError::new(Exit::Usage, what)
 }
 
@@ -56,7 +55,7 @@ pub fn conclude(account: Option<&TestAccount>, print: &impl Fn(String)) -> Resul
     }
     print(tr!("frozen money: your own payments are NOT EXAMINED; name one with --pay-command"));
     let what =
-        message!("nothing shows that your own payments leave frozen money alone, so it could be spent twice");
+        text!("nothing shows that your own payments leave frozen money alone, so it could be spent twice");
     Err(BridgeError::new(Exit::Differs, what)
         .next("gongji-bridge check --account PERSON --pay-command COMMAND"))
 }

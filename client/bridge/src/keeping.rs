@@ -5,7 +5,7 @@ use crate::error::{BridgeError, Exit, Result, mask};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error, time_of};
 use client::v1::{PostingKind, Relation, RelationState};
 use client::{Error, Outcome, Reason, Side};
-use program::message;
+use program::text;
 use std::time::{Duration, SystemTime};
 use tokio::time::sleep;
 
@@ -47,17 +47,17 @@ impl Task {
             (Task::Command, false) => Err(ledger_keeps_accounts(&ledger.province)),
             (Task::HandBack, true) => Err(BridgeError::new(
                 Exit::WrongState,
-                message!("the accounts have got another keeper meanwhile"),
+                text!("the accounts have got another keeper meanwhile"),
             )
-            .next(message!("keep the service running: it gives back what the hand-back has taken"))),
+            .next(text!("keep the service running: it gives back what the hand-back has taken"))),
         }
     }
 }
 
 /// The error that the ledger keeps the accounts. It suggests switching back, or a hand-back.
 pub fn ledger_keeps_accounts(province: &str) -> BridgeError {
-    BridgeError::new(Exit::WrongState, message!("the ledger keeps the accounts, so the bridge books nothing")).next(
-        message!(
+    BridgeError::new(Exit::WrongState, text!("the ledger keeps the accounts, so the bridge books nothing")).next(
+        text!(
             "if that is a mistake: gongji send set-account-keeping --province {} --outside --effective now; otherwise: gongji-bridge hand-back",
             province
         ),
@@ -122,9 +122,9 @@ pub async fn wait_for_keeping(ledger: &Ledger, keeping: AccountKeeping) -> Resul
         let Some(until) = status.until() else {
             let province = &ledger.province;
             let what = if outside {
-                message!("the accounts of province {} are not outside the ledger", province)
+                text!("the accounts of province {} are not outside the ledger", province)
             } else {
-                message!("the accounts of province {} are not inside the ledger", province)
+                text!("the accounts of province {} are not inside the ledger", province)
             };
             let keeper = if outside { "outside" } else { "ledger" };
             let next =

@@ -6,7 +6,7 @@ use client::trust::{Job, Name, Purpose};
 use client::v1::{AccountKeepingVersion, ExportTable, FeedEvent, ReportExport};
 use client::{Caller, Client, Error, Keyring, Outcome};
 use program::describe_client_error;
-use program::{message, tr};
+use program::{text, tr};
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 use tonic::Code;
@@ -105,23 +105,23 @@ pub fn time_of(timestamp: Option<prost_types::Timestamp>) -> SystemTime {
 
 /// Converts an error of the SDK.
 pub fn ledger_error(error: Error) -> BridgeError {
-    let with_exit = |exit| BridgeError::new(exit, message!("ledger: {}", describe_client_error(&error)));
+    let with_exit = |exit| BridgeError::new(exit, text!("ledger: {}", describe_client_error(&error)));
     match &error {
         Error::Compacted { .. } | Error::Rejected { code: Code::OutOfRange, .. } => {
-            with_exit(Exit::WrongState).next(message!(
+            with_exit(Exit::WrongState).next(text!(
                 "add a node that has the cursor's index to ledger.nodes, or see \"Recover\" in docs/bridge-procedures.md"
             ))
         }
         Error::Rejected { code: Code::PermissionDenied | Code::Unauthenticated, .. }
         | Error::Certificates { .. } => with_exit(Exit::NotAllowed)
-            .next(message!("as the bridge's user: gongji cert show FOLDER, with the folder of ledger.certs")),
+            .next(text!("as the bridge's user: gongji cert show FOLDER, with the folder of ledger.certs")),
         Error::Rejected { code: Code::Unimplemented, .. } => {
-            BridgeError::new(Exit::WrongState, message!("the nodes are older than this bridge"))
-                .next(message!("upgrade the nodes first"))
+            BridgeError::new(Exit::WrongState, text!("the nodes are older than this bridge"))
+                .next(text!("upgrade the nodes first"))
         }
-        Error::Address { .. } => with_exit(Exit::Usage).next(message!("correct ledger.nodes")),
+        Error::Address { .. } => with_exit(Exit::Usage).next(text!("correct ledger.nodes")),
         Error::Absent { .. } | Error::Malformed { .. } => {
-            with_exit(Exit::Usage).next(message!("check `province` in the settings"))
+            with_exit(Exit::Usage).next(text!("check `province` in the settings"))
         }
         _ => with_exit(Exit::Unreachable),
     }
@@ -177,7 +177,7 @@ impl Ledger {
             // This node has no ledger yet. A query makes the client switch to a node that has one.
             client.province(&self.province).await.map_err(ledger_error)?;
         }
-        Err(BridgeError::new(Exit::Unreachable, message!("ledger: no node names its cluster")))
+        Err(BridgeError::new(Exit::Unreachable, text!("ledger: no node names its cluster")))
     }
 
     /// Reads the ledger's index, and the keeper of the accounts.
@@ -207,9 +207,7 @@ impl Ledger {
         match self.client.call(report).send().await.map_err(ledger_error)? {
             Outcome::Done(_) | Outcome::Reversed { .. } => Ok(()),
             Outcome::Refused(refused) => Err(BridgeError::new(Exit::WrongState, refused.text().en)),
-            Outcome::Unknown(_) => {
-                Err(BridgeError::new(Exit::Unreachable, message!("the outcome is unknown")))
-            }
+            Outcome::Unknown(_) => Err(BridgeError::new(Exit::Unreachable, text!("the outcome is unknown"))),
         }
     }
 
@@ -253,7 +251,7 @@ impl Ledger {
         }
         if has_gap {
             let what =
-                message!("the nodes no longer have the feed since the changeover: it begins at {low}", low);
+                text!("the nodes no longer have the feed since the changeover: it begins at {low}", low);
             return Err(
                 BridgeError::new(Exit::WrongState, what).next("gongji-bridge take-over --booked-until INDEX")
             );
@@ -290,8 +288,8 @@ async fn check_node(settings: &Settings, node: &str, cluster: &str) -> Result<St
             Ok(tr!("node {node}: accepts the certificate for province {}", node, settings.province))
         }
         Ok(_) => {
-            let what = message!("{node} belongs to another cluster than the other nodes", node);
-            Err(BridgeError::new(Exit::WrongState, what).next(message!("correct ledger.nodes")))
+            let what = text!("{node} belongs to another cluster than the other nodes", node);
+            Err(BridgeError::new(Exit::WrongState, what).next(text!("correct ledger.nodes")))
         }
         Err(error) => Ok(tr!("node {node}: DOES NOT ANSWER: {}", node, error.for_user().summary())),
     }

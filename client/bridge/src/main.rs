@@ -6,7 +6,7 @@ use bridge::settings::Settings;
 use clap::CommandFactory;
 use program::CliError;
 use program::log::{self, LogFormat};
-use program::message;
+use program::text;
 use std::process::ExitCode;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -53,8 +53,8 @@ async fn execute_until_signal(settings: Settings, command: Command) -> Result<()
     }
 
     if !is_service {
-        let error = BridgeError::new(Exit::Interrupted, message!("interrupted"));
-        return Err(error.next(message!("run the command again: it goes on")));
+        let error = BridgeError::new(Exit::Interrupted, text!("interrupted"));
+        return Err(error.next(text!("run the command again: it goes on")));
     }
     tracing::info!("stopped");
     Ok(())
@@ -69,6 +69,6 @@ async fn execute(settings: Settings, command: Command) -> Result<()> {
         return bridge::procedures::execute(settings, server, command).await;
     }
     let error =
-        BridgeError::new(Exit::Usage, message!("this program was built without the drivers for [database]"));
-    Err(error.next(message!("build it with the feature `databases`")))
+        BridgeError::new(Exit::Usage, text!("this program was built without the drivers for [database]"));
+    Err(error.next(text!("build it with the feature `databases`")))
 }

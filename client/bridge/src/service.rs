@@ -3,7 +3,7 @@
 use crate::error::{BridgeError, Exit, Result};
 use crate::monitor::Monitor;
 use crate::settings::Settings;
-use program::message;
+use program::text;
 use sd_notify::NotifyState;
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -22,9 +22,9 @@ pub fn print(line: String) {
 pub async fn start(settings: &Settings, monitor: &Arc<Monitor>) -> Result<()> {
     let address = settings.monitor.listen;
     let listen_error = |error| {
-        BridgeError::new(Exit::InputOutput, message!("cannot listen at {address}", address))
+        BridgeError::new(Exit::InputOutput, text!("cannot listen at {address}", address))
             .because(error)
-            .next(message!("change monitor.listen"))
+            .next(text!("change monitor.listen"))
     };
     let listener = TcpListener::bind(address).await.map_err(listen_error)?;
 

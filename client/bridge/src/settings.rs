@@ -8,10 +8,10 @@ pub use database::{DatabaseSettings, Dialect};
 
 use crate::error::{BridgeError, Exit, Result};
 use program::CliError;
-use program::i18n::Message;
+use program::i18n::Text;
 use program::log::{LevelFilter, LogSettings, Targets, parse_filter};
 use program::settings::{SettingsFile, invalid_value, value};
-use program::{message, tr};
+use program::{text, tr};
 use serde::Deserialize;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
@@ -75,14 +75,14 @@ impl MonitorSettings {
 }
 
 /// The error for a file that the settings name.
-pub fn invalid_setting(what: Message) -> BridgeError {
-    BridgeError::new(Exit::Usage, what).next(message!("docs/bridge.md explains each setting"))
+pub fn invalid_setting(what: Text) -> BridgeError {
+    BridgeError::new(Exit::Usage, what).next(text!("docs/bridge.md explains each setting"))
 }
 
 /// Reads a file that the settings name.
 pub fn read_text(path: &Path) -> Result<String> {
     program::text::read_unicode(path)
-        .map_err(|error| invalid_setting(message!("cannot read {}", path.display())).because(error))
+        .map_err(|error| invalid_setting(text!("cannot read {}", path.display())).because(error))
 }
 
 fn database_problem(database: &DatabaseSettings) -> Option<String> {

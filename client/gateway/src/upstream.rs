@@ -12,7 +12,7 @@ use bytes::Bytes;
 use http_body_util::Full;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use program::i18n::Message;
+use program::i18n::Text;
 use program::monitor::PROBE_TIMEOUT;
 use program::tls::Connector;
 use std::error::Error;
@@ -81,7 +81,7 @@ fn with_causes(error: &(dyn Error + 'static)) -> String {
 /// The result of an attempt to reach the platform with TLS.
 pub enum Handshake {
     Works,
-    Fails(Message),
+    Fails(Text),
     /// Nothing is known about its TLS.
     NoAnswer(String),
 }

@@ -3,7 +3,7 @@
 //! English texts stand in the source, in [`tr!`]. The catalogue `zh.toml` has the Chinese for each of them,
 //! for the help, and for the texts of libraries. [`relayed`] translates texts that arrive already formatted.
 //! Logs, JSON, and everything else that programs read stay in English. A text that goes to both people and
-//! the log is a [`Message`].
+//! the log is a [`Text`].
 
 use proto::v1::Reason;
 use std::cell::Cell;
@@ -24,10 +24,10 @@ macro_rules! tr {
     ($template:literal $(, $value:expr)* $(,)?) => {{ $crate::i18n::format_template($template, &[$(&$value),*]) }};
 }
 
-/// Formats a template like [`tr!`], and returns a [`Message`], which also has the English for the log.
+/// Formats a template like [`tr!`], and returns a [`Text`], which also has the English for the log.
 #[macro_export]
-macro_rules! message {
-    ($($arguments:tt)*) => { $crate::i18n::Message::new(|| $crate::tr!($($arguments)*)) };
+macro_rules! text {
+    ($($arguments:tt)*) => { $crate::i18n::Text::new(|| $crate::tr!($($arguments)*)) };
 }
 
 /// The English texts with their Chinese, by the part of the program that uses them.
@@ -115,15 +115,15 @@ fn in_language<T>(language: Language, function: impl FnOnce() -> T) -> T {
 /// A text kept in both English and the user's language, because it may go to the log or to a person, as with
 /// an error that may be retried. It is displayed in the user's language.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Message {
+pub struct Text {
     english: Box<str>,
     translated: Box<str>,
 }
 
-impl Message {
+impl Text {
     /// Formats a text twice: in English, and in the language of the user.
-    pub fn new(format: impl Fn() -> String) -> Message {
-        Message { english: in_english(&format).into(), translated: format().into() }
+    pub fn new(format: impl Fn() -> String) -> Text {
+        Text { english: in_english(&format).into(), translated: format().into() }
     }
 
     /// The text for the log.
@@ -133,14 +133,14 @@ impl Message {
 }
 
 /// Takes a text that is the same in both languages, such as a command.
-impl<T: Into<String>> From<T> for Message {
-    fn from(text: T) -> Message {
+impl<T: Into<String>> From<T> for Text {
+    fn from(text: T) -> Text {
         let english = text.into().into_boxed_str();
-        Message { translated: english.clone(), english }
+        Text { translated: english.clone(), english }
     }
 }
 
-impl Display for Message {
+impl Display for Text {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if is_chinese() { &self.translated } else { &self.english })
     }

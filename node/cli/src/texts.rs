@@ -116,12 +116,12 @@ fn call_arguments(call: &str) -> Vec<&str> {
     found.into_iter().skip(1).filter(|value| !value.is_empty()).collect()
 }
 
-/// The templates of all `tr!` and `message!` calls. Asserts that each call's arguments match its
+/// The templates of all `tr!` and `text!` calls. Asserts that each call's arguments match its
 /// placeholders, in order.
 fn templates() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for text in translated_sources() {
-        let marks = text.match_indices("tr!(").chain(text.match_indices("message!("));
+        let marks = text.match_indices("tr!(").chain(text.match_indices("text!("));
         let marks = marks.filter(|(offset, _)| !text[..*offset].ends_with(char::is_alphabetic));
         for call in marks.map(|(offset, mark)| &text[offset + mark.len()..]) {
             let Some(template) = leading_string(call) else { continue };

@@ -6,7 +6,7 @@ use crate::error::{Result, unreadable};
 use crate::keeping::millis;
 use crate::ledger::time_of;
 use client::v1::{BookAccount, PostingKind};
-use program::message;
+use program::text;
 use serde::{Deserialize, Serialize};
 
 /// An application that has not ended.
@@ -148,7 +148,7 @@ impl LedgerAccount {
                 self.freed_index = Some(index);
                 return Ok(None);
             }
-            PostingKind::Unspecified => return Err(unreadable(message!("a kind of posting"))),
+            PostingKind::Unspecified => return Err(unreadable(text!("a kind of posting"))),
         };
         if self.total == 0 {
             // Nothing is left to debit. The person may leave now, and a debit would be refused for ever.

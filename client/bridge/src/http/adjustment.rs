@@ -6,7 +6,7 @@ use super::store::{AdjustmentConsent, Scan, Store};
 use super::survey::{Reading, read_accounts};
 use crate::error::{BridgeError, Exit, Result};
 use futures::StreamExt;
-use program::message;
+use program::text;
 use proto::amount::format_signed;
 
 /// What a take-over does if it would change balances in the book.
@@ -41,13 +41,13 @@ pub async fn ensure_adjustments_approved(
     }
     store.state.has_just_shown = true;
     store.commit()?;
-    let what = message!(
+    let what = text!(
         "the take-over would change the balances of {accounts} accounts: it would add {added} yuan, and take {taken} yuan",
         accounts,
         format_signed(added),
         format_signed(taken)
     );
-    Err(BridgeError::new(Exit::Differs, what).next(message!(
+    Err(BridgeError::new(Exit::Differs, what).next(text!(
         "read docs/bridge-take-over.md; only if no account has had these amounts yet, run it again with --adjust-balances"
     )))
 }
@@ -68,9 +68,9 @@ async fn total_adjustments(bridge: &Bridge, store: &mut Store, has_begun: bool) 
                 Err(Obstacle::Delayed) => {
                     let error = BridgeError::new(
                         Exit::InputOutput,
-                        message!("the book has not answered for an account"),
+                        text!("the book has not answered for an account"),
                     );
-                    return Err(error.next(message!("run the command again: it goes on")));
+                    return Err(error.next(text!("run the command again: it goes on")));
                 }
                 // The money that the ledger has held is added once the book finds the account.
                 Err(_) => (spent, !has_begun && spent < 0),

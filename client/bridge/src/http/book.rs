@@ -13,8 +13,8 @@ use hyper::header::{ACCEPT, CONTENT_TYPE, USER_AGENT};
 use hyper::{Request, Response, StatusCode};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use program::i18n::Message;
-use program::message;
+use program::i18n::Text;
+use program::text;
 use program::tls::{Connector, Identity};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -156,7 +156,7 @@ pub struct Answer {
 
 impl Answer {
     /// Reads the body of a response. Errors never quote it, because it may name a person.
-    pub fn parse(body: &[u8]) -> std::result::Result<Answer, Message> {
+    pub fn parse(body: &[u8]) -> std::result::Result<Answer, Text> {
         #[derive(Deserialize)]
         struct Body {
             result: String,
@@ -168,9 +168,9 @@ impl Answer {
         let decision = match body.result.as_str() {
             "OK" => Decision::Done,
             "VERSION_DIFFERS" => Decision::VersionDiffers,
-            word => Decision::Refused(
-                reason_of(word).ok_or_else(|| message!("the answer has an unknown `result`"))?,
-            ),
+            word => {
+                Decision::Refused(reason_of(word).ok_or_else(|| text!("the answer has an unknown `result`"))?)
+            }
         };
         if decision == Decision::Refused(DeclineReason::AccountUnknown) {
             return Ok(Answer { decision, account: None });
@@ -198,22 +198,22 @@ impl Answer {
             Ok(account) if account.is_in_range() => {
                 Ok(Answer { decision, account: Some(Figures { account_id, ..account }) })
             }
-            _ => Err(message!("the answer lacks an `account` with balance, frozen and spent in whole fen")),
+            _ => Err(text!("the answer lacks an `account` with balance, frozen and spent in whole fen")),
         }
     }
 }
 
 /// The error for an answer without `result`. It lists the field names that look like identifiers, and never a
 /// value.
-fn missing_result(body: &[u8]) -> Message {
+fn missing_result(body: &[u8]) -> Text {
     let Ok(Value::Object(fields)) = serde_json::from_slice(body) else {
-        return message!("the answer is not JSON with a `result`");
+        return text!("the answer is not JSON with a `result`");
     };
     let is_word = |name: &&str| {
         name.len() <= 20 && name.chars().all(|letter| letter.is_ascii_alphabetic() || letter == '_')
     };
     let names: Vec<&str> = fields.keys().map(String::as_str).filter(is_word).take(10).collect();
-    message!("the answer has no text in `result`; its fields are: {}", names.join(", "))
+    text!("the answer has no text in `result`; its fields are: {}", names.join(", "))
 }
 
 /// The connections to a book.
@@ -225,8 +225,8 @@ pub struct Book {
     throttle: Arc<Throttle>,
 }
 
-fn book_error(cause: Message) -> BridgeError {
-    BridgeError::new(Exit::InputOutput, message!("book: {}", cause))
+fn book_error(cause: Text) -> BridgeError {
+    BridgeError::new(Exit::InputOutput, text!("book: {}", cause))
 }
 
 /// Reads the certificates. Returns none for a book without TLS.
@@ -265,7 +265,7 @@ impl Book {
         let limit = self.settings.timeout();
         match tokio::time::timeout(limit, self.exchange(call)).await {
             Ok(answer) => answer.map_err(book_error),
-            Err(_) => Err(book_error(message!("no answer within {} s", limit.as_secs_f64()))),
+            Err(_) => Err(book_error(text!("no answer within {} s", limit.as_secs_f64()))),
         }
     }
 
@@ -278,11 +278,11 @@ impl Book {
     pub async fn probe(&self) -> Result<()> {
         match self.read(UNKNOWN_PERSON).await? {
             None => Ok(()),
-            Some(_) => Err(book_error(message!("it reports an account for a person who has none"))),
+            Some(_) => Err(book_error(text!("it reports an account for a person who has none"))),
         }
     }
 
-    async fn post(&self, call: &Call) -> std::result::Result<Response<Incoming>, Message> {
+    async fn post(&self, call: &Call) -> std::result::Result<Response<Incoming>, Text> {
         let body = serde_json::to_vec(call).expect("a call has only texts and numbers");
         let mut request =
             Request::post(format!("{}/{}", self.settings.url.trim_end_matches('/'), call.action.word()))
@@ -297,7 +297,7 @@ impl Book {
         response.map_err(|error| program::tls::explain(&error).unwrap_or_else(|| with_causes(&error).into()))
     }
 
-    async fn exchange(&self, call: &Call) -> std::result::Result<Answer, Message> {
+    async fn exchange(&self, call: &Call) -> std::result::Result<Answer, Text> {
         let path = call.action.word();
         let response = loop {
             self.throttle.wait().await;
@@ -312,9 +312,9 @@ impl Book {
         let status = response.status();
         let body = Limited::new(response.into_body(), MAX_ANSWER_BYTES).collect().await;
         if status != StatusCode::OK {
-            return Err(message!("/{path} answers with the status {status}", path, status.as_u16()));
+            return Err(text!("/{path} answers with the status {status}", path, status.as_u16()));
         }
-        let body = body.map_err(|_| message!("the answer is too long, or has broken off"))?;
+        let body = body.map_err(|_| text!("the answer is too long, or has broken off"))?;
         Answer::parse(&body.to_bytes())
     }
 }

@@ -16,7 +16,7 @@ use crate::keeping::{
 };
 use crate::request::DEBIT_WINDOW;
 use futures::{StreamExt, TryStreamExt, stream};
-use program::{message, tr};
+use program::{text, tr};
 use proto::amount::format_signed;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -29,7 +29,7 @@ fn ensure_none_refused(store: &Store) -> Result<()> {
     if refused == 0 {
         return Ok(());
     }
-    let what = message!("the book has refused calls for {refused} accounts", refused);
+    let what = text!("the book has refused calls for {refused} accounts", refused);
     Err(BridgeError::new(Exit::Differs, what).next("gongji-bridge compare"))
 }
 
@@ -83,8 +83,8 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
 /// Ends the relations of all donors of whom the ledger holds money.
 pub async fn leave(bridge: &Bridge) -> Result<String> {
     if !bridge.settings.leaving {
-        return Err(BridgeError::new(Exit::Usage, message!("the bridges would go on funding applications"))
-            .next(message!("set book.leaving = true for every bridge, and restart them")));
+        return Err(BridgeError::new(Exit::Usage, text!("the bridges would go on funding applications"))
+            .next(text!("set book.leaving = true for every bridge, and restart them")));
     }
     bridge.book.probe().await?;
     if !bridge.ledger.status().await?.is_externally_held() {
@@ -111,12 +111,12 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
             released
         ));
     }
-    let what = message!(
+    let what = text!(
         "{released} relations have ended, but the ledger still holds {sum} yuan",
         released,
         format_signed(total)
     );
-    Err(BridgeError::new(Exit::Differs, what).next(message!(
+    Err(BridgeError::new(Exit::Differs, what).next(text!(
         "keep the bridge running until holds, delayed returns and the retention of refunds have ended, then run this again"
     )))
 }

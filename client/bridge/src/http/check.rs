@@ -13,8 +13,8 @@ use crate::settings::{BookSettings, Settings};
 use client::RequestId;
 use client::v1::DeclineReason;
 use futures::future::join_all;
-use program::i18n::Message;
-use program::{message, tr};
+use program::i18n::Text;
+use program::{text, tr};
 use proto::amount::format_signed;
 
 /// The amount that stays frozen during most calls. Like `TEST_AMOUNT_FEN`, it exposes rounding through
@@ -40,10 +40,8 @@ pub async fn check(
         for fault in &faults {
             print(tr!("WRONG: {}", fault));
         }
-        let what = message!("the book has {} faults", faults.len());
-        return Err(
-            BridgeError::new(Exit::Differs, what).next(message!("docs/bridge-calls.md has the rules"))
-        );
+        let what = text!("the book has {} faults", faults.len());
+        return Err(BridgeError::new(Exit::Differs, what).next(text!("docs/bridge-calls.md has the rules")));
     }
 
     check_ledger(settings, &bridge.ledger, &print).await?;
@@ -51,23 +49,22 @@ pub async fn check(
     print(tr!("feed: open"));
     examination::conclude(account.as_ref(), &print)?;
     if account.is_some_and(|account| account.area.is_none()) {
-        let what = message!(
-            "nothing shows that the book checks areas, so a wrong area could owe a quota's payments"
-        );
+        let what =
+            text!("nothing shows that the book checks areas, so a wrong area could owe a quota's payments");
         return Err(
-            BridgeError::new(Exit::Differs, what).next(message!("add --area with that of the test account"))
+            BridgeError::new(Exit::Differs, what).next(text!("add --area with that of the test account"))
         );
     }
     Ok(())
 }
 
 /// Makes each call for a person without an account, and one without a certificate. Returns the faults.
-async fn check_connection(bridge: &Bridge, print: &impl Fn(String)) -> Result<Vec<Message>> {
+async fn check_connection(bridge: &Bridge, print: &impl Fn(String)) -> Result<Vec<Text>> {
     let mut faults = Vec::new();
     for &action in Action::ALL {
         let answer = bridge.book.call(&Call { action, ..Call::read(UNKNOWN_PERSON) }).await?;
         if answer.account.is_some() {
-            faults.push(message!(
+            faults.push(text!(
                 "/{} does not answer ACCOUNT_UNKNOWN for a person who has no account",
                 action.word()
             ));
@@ -81,7 +78,7 @@ async fn check_connection(bridge: &Bridge, print: &impl Fn(String)) -> Result<Ve
     }
     let anonymous = BookSettings { cert_file: None, key_file: None, ..BookSettings::clone(settings) };
     if Book::open(&anonymous)?.read(UNKNOWN_PERSON).await.is_ok() {
-        faults.push(message!("the book answers a caller without a certificate"));
+        faults.push(text!("the book answers a caller without a certificate"));
     } else {
         print(tr!("book: {}, with mutual TLS", settings.url));
     }
@@ -101,7 +98,7 @@ struct Examination<'a> {
     person: &'a str,
     /// The account as it was last read.
     figures: Figures,
-    faults: Vec<Message>,
+    faults: Vec<Text>,
     /// A line for each rule that has held, or could not be examined.
     findings: Vec<String>,
 }
@@ -110,23 +107,23 @@ impl<'a> Examination<'a> {
     async fn begin(book: &'a Book, person: &'a str) -> Result<Option<Examination<'a>>> {
         let Some(figures) = book.read(person).await? else { return Ok(None) };
         if Version::parse(&figures.version).is_some() {
-            return Err(unsuitable_account(message!("a bridge books this account")));
+            return Err(unsuitable_account(text!("a bridge books this account")));
         }
         Ok(Some(Examination { book, person, figures, faults: Vec::new(), findings: Vec::new() }))
     }
 
     /// Examines the calls, and leaves the account with nothing frozen. Returns the faults.
-    async fn run(book: &Book, account: &TestAccount, print: &impl Fn(String)) -> Result<Vec<Message>> {
+    async fn run(book: &Book, account: &TestAccount, print: &impl Fn(String)) -> Result<Vec<Text>> {
         let examination = Examination::begin(book, &account.person).await?;
         let mut examination =
-            examination.ok_or_else(|| unsuitable_account(message!("the book has no such account")))?;
+            examination.ok_or_else(|| unsuitable_account(text!("the book has no such account")))?;
         let Figures { balance, spent, .. } = examination.figures;
         print(tr!(
             "test account: {} yuan; if it has 100 times as much, the book takes fen for yuan",
             format_signed(balance)
         ));
         if balance < MIN_BALANCE + account.floor.map_or(0, |floor| floor.fen().cast_signed()) {
-            return Err(unsuitable_account(message!("the test account has too little money")));
+            return Err(unsuitable_account(text!("the test account has too little money")));
         }
 
         let result = examination.examine(account, spent).await;
@@ -163,7 +160,7 @@ impl<'a> Examination<'a> {
         self.try_frozen_money(account.pay_command.as_deref(), spent).await
     }
 
-    fn fault(&mut self, fault: Message) {
+    fn fault(&mut self, fault: Text) {
         if !self.faults.contains(&fault) {
             self.faults.push(fault);
         }
@@ -186,8 +183,8 @@ impl<'a> Examination<'a> {
 
     async fn read(&mut self) -> Result<()> {
         let figures = self.book.read(self.person).await?;
-        self.figures = figures
-            .ok_or_else(|| BridgeError::new(Exit::Differs, message!("the book has no such account")))?;
+        self.figures =
+            figures.ok_or_else(|| BridgeError::new(Exit::Differs, text!("the book has no such account")))?;
         Ok(())
     }
 
@@ -196,9 +193,9 @@ impl<'a> Examination<'a> {
         let Answer { decision, account } = self.book.call(call).await?;
         self.read().await?;
         if account.as_ref().is_some_and(|account| account.account_id != self.figures.account_id) {
-            self.fault(message!("`account_id` is not the same in all answers about one account"));
+            self.fault(text!("`account_id` is not the same in all answers about one account"));
         } else if account.as_ref() != Some(&self.figures) {
-            self.fault(message!(
+            self.fault(text!(
                 "/{} answers with other figures than the account has afterwards",
                 call.action.word()
             ));
@@ -211,31 +208,31 @@ impl<'a> Examination<'a> {
         let wanted = self.figures.after(call.action, call.amount, &call.version);
         let decision = self.send(call).await?;
         if decision != Decision::Done {
-            self.fault(message!(
+            self.fault(text!(
                 "/{path} answers {result} to a call that it must do",
                 path,
                 result_word(decision)
             ));
         } else if self.figures.version != wanted.version {
-            self.fault(message!("/{} does not store the version as it is", path));
+            self.fault(text!("/{} does not store the version as it is", path));
         } else if self.figures != wanted {
-            self.fault(message!("/{} changes balance, frozen or spent by the wrong amount", path));
+            self.fault(text!("/{} changes balance, frozen or spent by the wrong amount", path));
         }
         Ok(())
     }
 
     /// Makes a call that must be answered with `wanted` and change nothing. Reports `fault` if the book
     /// executes it.
-    async fn expect_no_change(&mut self, call: &Call, wanted: Decision, fault: Message) -> Result<()> {
+    async fn expect_no_change(&mut self, call: &Call, wanted: Decision, fault: Text) -> Result<()> {
         let path = call.action.word();
         let before = self.figures.clone();
         let decision = self.send(call).await?;
         if self.figures != before && decision == Decision::Done {
             self.fault(fault);
         } else if self.figures != before {
-            self.fault(message!("/{} refuses a call, and changes the account all the same", path));
+            self.fault(text!("/{} refuses a call, and changes the account all the same", path));
         } else if decision != wanted {
-            self.fault(message!(
+            self.fault(text!(
                 "/{path} answers {result} where it must answer {wanted}",
                 path,
                 result_word(decision),
@@ -266,7 +263,7 @@ impl<'a> Examination<'a> {
     /// Checks that a call is executed once, and that a repeat has no effect, with either the old or the
     /// current version.
     async fn try_call(&mut self, action: Action) -> Result<()> {
-        let twice = || message!("/{} books a repeated reference twice", action.word());
+        let twice = || text!("/{} books a repeated reference twice", action.word());
         let call = self.call(action, TEST_AMOUNT_FEN);
         self.expect_success(&call).await?;
         self.expect_no_change(&call, Decision::Done, twice()).await?;
@@ -282,8 +279,7 @@ impl<'a> Examination<'a> {
         for expected_version in [String::new(), self.figures.version.to_uppercase()] {
             if expected_version != self.figures.version {
                 let stale = Call { expected_version, ..call.clone() };
-                let fault =
-                    message!("/{} books a call whose expected version the account does not have", path);
+                let fault = text!("/{} books a call whose expected version the account does not have", path);
                 self.expect_no_change(&stale, Decision::VersionDiffers, fault).await?;
             }
         }
@@ -299,12 +295,12 @@ impl<'a> Examination<'a> {
             Action::Freeze => (
                 self.figures.balance - self.figures.frozen + 1,
                 0,
-                message!("/freeze freezes more than the balance"),
+                text!("/freeze freezes more than the balance"),
             ),
             Action::Spend | Action::Unfreeze => (
                 TEST_FROZEN_FEN + 1,
                 TEST_FROZEN_FEN + 1,
-                message!("/{} takes more than is frozen", action.word()),
+                text!("/{} takes more than is frozen", action.word()),
             ),
             Action::GiveBack => return Ok(()),
         };
@@ -322,7 +318,7 @@ impl<'a> Examination<'a> {
             let before = self.figures.clone();
             self.send(call).await?;
             if self.figures == before {
-                self.fault(message!("/{} does not do a call that it has refused before", call.action.word()));
+                self.fault(text!("/{} does not do a call that it has refused before", call.action.word()));
             }
         }
         Ok(())
@@ -340,7 +336,7 @@ impl<'a> Examination<'a> {
         join_all(calls.iter().map(|call| self.book.call(call))).await;
         self.read().await?;
         if self.figures != before && self.figures != before.after(action, 1, &self.figures.version) {
-            self.fault(message!(
+            self.fault(text!(
                 "/{} books several calls for one version if they come at the same time",
                 action.word()
             ));
@@ -363,7 +359,7 @@ impl<'a> Examination<'a> {
         let before = self.figures.clone();
         self.send(&Call { reference: format!("{stem}2"), ..self.call(Action::Freeze, 0) }).await?;
         if self.figures == before {
-            self.fault(message!("the book does not keep all 64 characters of a reference"));
+            self.fault(text!("the book does not keep all 64 characters of a reference"));
         }
         Ok(())
     }
@@ -375,7 +371,7 @@ impl<'a> Examination<'a> {
         let before = self.figures.clone();
         self.pay(command).await?;
         if self.figures.balance < before.balance || self.figures.frozen < before.frozen {
-            self.fault(message!("the province's own payment spends frozen money"));
+            self.fault(text!("the province's own payment spends frozen money"));
             return Ok(());
         }
 
@@ -386,7 +382,7 @@ impl<'a> Examination<'a> {
             return Err(examination::ineffective_pay_command());
         }
         if self.figures != (Figures { balance: self.figures.balance, ..before }) {
-            self.fault(message!("the province's own payment changes frozen, spent or the version"));
+            self.fault(text!("the province's own payment changes frozen, spent or the version"));
         }
         Ok(())
     }

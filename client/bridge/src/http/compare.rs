@@ -18,7 +18,7 @@ use crate::ledger::ledger_error;
 use client::Feed;
 use client::v1::DeclineReason;
 use futures::StreamExt;
-use program::{message, tr};
+use program::{text, tr};
 use proto::amount::format_signed;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -95,9 +95,9 @@ async fn read_feed(bridge: &Bridge, store: &mut Store, feed: &mut Feed) -> Resul
             None => {
                 let error = BridgeError::new(
                     Exit::WrongState,
-                    message!("the accounts have got another keeper meanwhile"),
+                    text!("the accounts have got another keeper meanwhile"),
                 );
-                return Err(error.next(message!("run the command again: it goes on")));
+                return Err(error.next(text!("run the command again: it goes on")));
             }
         }
     }
@@ -194,11 +194,10 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
     }
 
     let Tally { differing, unread, uncovered, .. } = tally;
-    let not_read =
-        message!("the book has not answered for {unread} of {accounts} accounts", unread, accounts);
+    let not_read = text!("the book has not answered for {unread} of {accounts} accounts", unread, accounts);
     let differ = BridgeError::new(
         Exit::Differs,
-        message!("{differing} of {accounts} accounts differ", differing, accounts),
+        text!("{differing} of {accounts} accounts differ", differing, accounts),
     );
     let error = match (differing, unread) {
         (0, 0) if uncovered > 0 => {
@@ -221,7 +220,7 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
         (_, 0) => differ,
         _ => BridgeError::new(
             Exit::Differs,
-            message!(
+            text!(
                 "{differing} of {accounts} accounts differ, and the book has not answered for {unread}",
                 differing,
                 accounts,
@@ -231,11 +230,7 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
     };
     if differing > 0 && !store.state.is_externally_held {
         let error = ledger_keeps_accounts(&bridge.ledger.province);
-        return Err(error.context(message!(
-            "{differing} of {accounts} accounts differ",
-            differing,
-            accounts
-        )));
+        return Err(error.context(text!("{differing} of {accounts} accounts differ", differing, accounts)));
     }
-    Err(error.next(message!("docs/bridge-watch.md explains each cause")))
+    Err(error.next(text!("docs/bridge-watch.md explains each cause")))
 }

@@ -13,7 +13,7 @@ use crate::monitor::{Progress, poll_ledger};
 use crate::request::debit_deadline;
 use client::v1::event::Kind;
 use client::{Error, Feed, FeedPage, Reason};
-use program::message;
+use program::text;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -351,8 +351,8 @@ impl Bridge {
 /// The error for a cluster that lacks entries which the store has. A restore may have replaced it, or a disk
 /// was reverted.
 fn store_is_ahead() -> BridgeError {
-    BridgeError::new(Exit::WrongState, message!("the nodes lack log entries that this bridge has booked")).next(
-        message!("correct ledger.nodes; if they are right, tell the national operator, and see AHEAD_OF_LEDGER in docs/bridge-watch.md"),
+    BridgeError::new(Exit::WrongState, text!("the nodes lack log entries that this bridge has booked")).next(
+        text!("correct ledger.nodes; if they are right, tell the national operator, and see AHEAD_OF_LEDGER in docs/bridge-watch.md"),
     )
 }
 

@@ -10,16 +10,15 @@ use crate::ledger::{Ledger, LedgerStatus, ledger_error, time_of};
 use client::FeedPage;
 use client::v1::event::Kind;
 use client::v1::{BookAccount, FeedEvent, JoinUndone, OpenApplication, PersonEnrolled, PersonMoved};
-use program::message;
+use program::text;
 use std::time::{Duration, Instant};
 
 const COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The error for nodes of another ledger than the store's.
 pub fn other_ledger() -> BridgeError {
-    BridgeError::new(Exit::WrongState, message!("the nodes or the province are not those of the store")).next(
-        message!("correct `province` or ledger.nodes; if they are right, empty the folder of book.store"),
-    )
+    BridgeError::new(Exit::WrongState, text!("the nodes or the province are not those of the store"))
+        .next(text!("correct `province` or ledger.nodes; if they are right, empty the folder of book.store"))
 }
 
 /// Fails if the store has the accounts of another ledger or province.
@@ -219,7 +218,7 @@ fn edit_and_schedule(
 
 /// Applies an event. Returns false if the accounts must be listed again.
 fn apply_event(tables: &mut Tables<'_>, event: &FeedEvent) -> Result<bool> {
-    let position = Position::of(event).ok_or_else(|| unreadable(message!("the id of an event")))?;
+    let position = Position::of(event).ok_or_else(|| unreadable(text!("the id of an event")))?;
     let time_ms = millis(time_of(event.at));
     let province = tables.state.province.clone();
     let is_externally_held = tables.state.is_externally_held;

@@ -37,12 +37,12 @@ use crate::service::{self, print};
 use crate::settings::{BookSettings, Settings};
 use adjustment::Balances;
 use bridge::Bridge;
-use program::message;
+use program::text;
 use store::Store;
 
 /// The error for a command or an option that only a book with procedures has.
 fn needs_procedures_error(what: &str, next: &str) -> BridgeError {
-    BridgeError::new(Exit::Usage, message!("{} is only for a book with procedures", what)).next(next)
+    BridgeError::new(Exit::Usage, text!("{} is only for a book with procedures", what)).next(next)
 }
 
 /// Executes a command.

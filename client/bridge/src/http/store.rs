@@ -8,8 +8,8 @@ use super::account::{LedgerAccount, Target};
 use super::parties::Reported;
 use super::version::Position;
 use crate::error::{BridgeError, Exit, Result};
-use program::message;
 use program::require_owner;
+use program::text;
 use redb::{Database, DatabaseError, ReadableTable, StorageError, Table, TableDefinition, WriteTransaction};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -195,8 +195,8 @@ pub struct Store {
 
 fn store_error(error: impl Into<redb::Error>) -> BridgeError {
     let error: redb::Error = error.into();
-    BridgeError::new(Exit::InputOutput, message!("store: {}", error))
-        .next(message!("make room in the folder of book.store, or empty it: the bridge fills it again"))
+    BridgeError::new(Exit::InputOutput, text!("store: {}", error))
+        .next(text!("make room in the folder of book.store, or empty it: the bridge fills it again"))
 }
 
 fn checksum(key: &str, bytes: &[u8]) -> [u8; 4] {
@@ -229,8 +229,8 @@ fn decode<T: DeserializeOwned>(path: Option<&Path>, key: &str, bytes: &[u8]) -> 
         return Ok(value);
     }
     path.map_or(Ok(()), fs::remove_file).map_err(store_error)?;
-    let error = BridgeError::new(Exit::InputOutput, message!("the store was damaged, and is deleted"));
-    Err(error.next(message!("start the bridge again")))
+    let error = BridgeError::new(Exit::InputOutput, text!("the store was damaged, and is deleted"));
+    Err(error.next(text!("start the bridge again")))
 }
 
 fn position_key(position: Position) -> PositionKey {
@@ -250,9 +250,9 @@ impl Store {
                 .map_err(|error| BridgeError::new(Exit::NotAllowed, error.summary()).next(error.next))?;
         }
         DirBuilder::new().recursive(true).mode(0o700).create(folder).map_err(|error| {
-            BridgeError::new(Exit::Usage, message!("cannot write {}", folder.display()))
+            BridgeError::new(Exit::Usage, text!("cannot write {}", folder.display()))
                 .because(error)
-                .next(message!("correct book.store"))
+                .next(text!("correct book.store"))
         })?;
         // redb may panic at a damaged page.
         match catch_unwind(|| open_database(&path)) {
@@ -261,9 +261,9 @@ impl Store {
                 Err(error) => tracing::debug!("{}", error.for_log().summary()),
             },
             Ok(Err(DatabaseError::DatabaseAlreadyOpen)) => {
-                let what = message!("another bridge uses the store in {}", folder.display());
+                let what = text!("another bridge uses the store in {}", folder.display());
                 return Err(BridgeError::new(Exit::WrongState, what)
-                    .next(message!("stop it, or give each bridge its own book.store")));
+                    .next(text!("stop it, or give each bridge its own book.store")));
             }
             Ok(Err(DatabaseError::Storage(StorageError::Io(error))))
                 if error.kind() == io::ErrorKind::PermissionDenied =>
@@ -284,7 +284,7 @@ impl Store {
     /// so a kill leaves nothing.
     pub fn temporary() -> Result<Store> {
         let file = tempfile::NamedTempFile::new().map_err(|error| {
-            BridgeError::new(Exit::InputOutput, message!("cannot write {}", std::env::temp_dir().display()))
+            BridgeError::new(Exit::InputOutput, text!("cannot write {}", std::env::temp_dir().display()))
                 .because(error)
         })?;
         Store::begin(

@@ -7,7 +7,7 @@ use super::parties::{Obstacle, Reported};
 use super::store::{Record, Scan, Store, TakeOver};
 use crate::error::{BridgeError, Exit, Result};
 use futures::{Stream, StreamExt, stream};
-use program::message;
+use program::text;
 use std::pin::pin;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -75,7 +75,7 @@ pub async fn ensure_taken_over(bridge: &Bridge, store: &mut Store) -> Result<()>
         match is_taken_over {
             Some(true) => break,
             Some(false) => {
-                let what = message!("the accounts were not taken over yet");
+                let what = text!("the accounts were not taken over yet");
                 return Err(BridgeError::new(Exit::WrongState, what).next("gongji-bridge take-over"));
             }
             None => sleep(RETRY_INTERVAL).await,

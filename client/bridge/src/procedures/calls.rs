@@ -12,7 +12,7 @@ use crate::call::Action;
 use crate::error::{Result, mask, unreadable};
 use crate::settings::Dialect;
 use client::v1::DeclineReason;
-use program::message;
+use program::text;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -78,7 +78,7 @@ pub async fn send(database: &mut Connection, calls: &[Value]) -> Result<Vec<Answ
     let answers: Option<Vec<Answer>> = text.split(',').map(answer).collect();
     answers
         .filter(|answers| answers.len() == calls.len() || answers.last() == Some(&Answer::TransactionEnded))
-        .ok_or_else(|| unreadable(message!("the answer of gongji_call")))
+        .ok_or_else(|| unreadable(text!("the answer of gongji_call")))
 }
 
 /// Sets a timeout for each further statement of the transaction. MySQL has no such setting.

@@ -18,7 +18,7 @@ use crate::ledger::LedgerStatus;
 use crate::monitor::Progress;
 use crate::request::DEBIT_WINDOW;
 use futures::{StreamExt, TryStreamExt, stream};
-use program::{message, tr};
+use program::{text, tr};
 use tokio::time::sleep;
 
 /// A page of the persons of whom the ledger holds money.
@@ -39,10 +39,10 @@ pub enum StartingPoint {
 fn check_none_waiting(progress: &Progress) -> Result<()> {
     let what = match (progress.refused, progress.waiting) {
         (_, 0) => return Ok(()),
-        (0, waiting) => message!("the book has not done the calls for {waiting} accounts", waiting),
-        (refused, _) => message!("the book has refused calls for {refused} accounts", refused),
+        (0, waiting) => text!("the book has not done the calls for {waiting} accounts", waiting),
+        (refused, _) => text!("the book has refused calls for {refused} accounts", refused),
     };
-    Err(BridgeError::new(Exit::Differs, what).next(message!(
+    Err(BridgeError::new(Exit::Differs, what).next(text!(
         "SELECT * FROM gongji_waiting; docs/bridge-procedures.md says what to do, under \"Calls that wait\""
     )))
 }
@@ -123,7 +123,7 @@ async fn import_accounts(
         StartingPoint::After(_) => {
             return Err(BridgeError::new(
                 Exit::Usage,
-                message!("--booked-until: the ledger ends at {last}", last),
+                text!("--booked-until: the ledger ends at {last}", last),
             ));
         }
         StartingPoint::Again => last + 1,
@@ -195,9 +195,8 @@ pub async fn hand_back(bridge: &Bridge) -> Result<String> {
     // A restore of the ledger may have changed the accounts meanwhile.
     let has_holders = !store::persons(&mut database, HOLDERS_QUERY, "").await?.is_empty();
     if cursor.phase == Phase::Following || has_holders || Waiting::count(&mut database).await?.all() > 0 {
-        let error =
-            BridgeError::new(Exit::Differs, message!("the accounts have changed during the hand-back"));
-        return Err(error.next(message!("run the command again: it goes on")));
+        let error = BridgeError::new(Exit::Differs, text!("the accounts have changed during the hand-back"));
+        return Err(error.next(text!("run the command again: it goes on")));
     }
     cursor.phase = Phase::HandedBack;
     cursor.commit(&mut database).await?;
@@ -241,13 +240,13 @@ pub async fn leave(bridge: &Bridge) -> Result<String> {
             released
         ));
     }
-    let what = message!(
+    let what = text!(
         "{released} relations have ended, but the ledger still holds {sum} yuan of {accounts} accounts",
         released,
         sum,
         accounts
     );
-    let next = message!(
+    let next = text!(
         "keep the bridge running until holds, delayed returns and the retention of refunds have ended, then run this again"
     );
     Err(BridgeError::new(Exit::Differs, what).next(next))

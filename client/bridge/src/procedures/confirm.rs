@@ -7,12 +7,12 @@ use super::store::Batch;
 use crate::call::UNKNOWN_PERSON;
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::{DatabaseSettings, Settings};
-use program::{message, tr};
+use program::{text, tr};
 
 /// Lets the calls with a freed id be made. The service finds those that wait in its next round.
 pub async fn confirm_id(settings: &Settings, server: &DatabaseSettings, person: &str) -> Result<String> {
     let not_freed = || {
-        BridgeError::new(Exit::WrongState, message!("the bridge has read of no such freed id"))
+        BridgeError::new(Exit::WrongState, text!("the bridge has read of no such freed id"))
             .next("SELECT person FROM gongji_accounts WHERE id_state = 'freed'")
     };
     let person = person.trim().to_ascii_lowercase();

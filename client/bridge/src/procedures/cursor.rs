@@ -9,7 +9,7 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::keeping::millis;
 use crate::ledger::LedgerStatus;
 use crate::settings::Dialect;
-use program::message;
+use program::text;
 
 /// The version of the tables, and of `gongji_call`.
 pub const VERSION: i64 = 2;
@@ -147,9 +147,9 @@ impl Cursor {
         Err(match self.phase {
             Phase::PartlyBooked => partly_booked(),
             Phase::New => {
-                wrong_state(message!("the accounts were not taken over yet")).next("gongji-bridge take-over")
+                wrong_state(text!("the accounts were not taken over yet")).next("gongji-bridge take-over")
             }
-            Phase::HandedBack => wrong_state(message!("the accounts were handed back to the ledger"))
+            Phase::HandedBack => wrong_state(text!("the accounts were handed back to the ledger"))
                 .next("systemctl disable --now gongji-bridge"),
             Phase::Following | Phase::Leaving | Phase::Inside => return Ok(()),
         })
@@ -161,9 +161,9 @@ impl Cursor {
         if self.cluster == cluster {
             return Ok(());
         }
-        let what = message!("the nodes belong to another cluster than the tables do");
+        let what = text!("the nodes belong to another cluster than the tables do");
         Err(BridgeError::new(Exit::WrongState, what)
-            .next(message!("correct ledger.nodes, or see \"Recover\" in docs/bridge-procedures.md")))
+            .next(text!("correct ledger.nodes, or see \"Recover\" in docs/bridge-procedures.md")))
     }
 
     /// Fails unless the bridge can go on with this cluster, maybe after a restore. The cursor must have been
@@ -173,25 +173,25 @@ impl Cursor {
         if self.reflected_index() <= status.index {
             return Ok(());
         }
-        let what = message!(
+        let what = text!(
             "the tables are at index {}, but the ledger ends at {}",
             self.reflected_index(),
             status.index
         );
         Err(BridgeError::new(Exit::WrongState, what)
-            .next(message!("see \"Recover\" in docs/bridge-procedures.md")))
+            .next(text!("see \"Recover\" in docs/bridge-procedures.md")))
     }
 }
 
 fn version_of(row: &Row, province: &str) -> Result<i64> {
     let version = row.number(0)?;
     if version > VERSION {
-        return Err(unreadable(message!("the version of the bridge's tables")));
+        return Err(unreadable(text!("the version of the bridge's tables")));
     }
     if row.text(1) != province {
-        let what = message!("the tables belong to province {}, not to {province}", row.text(1), province);
+        let what = text!("the tables belong to province {}, not to {province}", row.text(1), province);
         return Err(BridgeError::new(Exit::WrongState, what)
-            .next(message!("correct `province` or [database] in the settings")));
+            .next(text!("correct `province` or [database] in the settings")));
     }
     Ok(version)
 }
@@ -200,7 +200,7 @@ fn check_version(version: i64) -> Result<()> {
     if version == VERSION {
         return Ok(());
     }
-    let what = message!("the tables and the routine gongji_call are those of an earlier version");
+    let what = text!("the tables and the routine gongji_call are those of an earlier version");
     Err(BridgeError::new(Exit::WrongState, what).next("gongji-bridge init"))
 }
 
@@ -208,9 +208,9 @@ fn check_version(version: i64) -> Result<()> {
 pub fn partly_booked() -> BridgeError {
     BridgeError::new(
         Exit::Usage,
-        message!("a procedure has ended the transaction with a commit, so a part of its calls is booked"),
+        text!("a procedure has ended the transaction with a commit, so a part of its calls is booked"),
     )
-    .next(message!(
+    .next(text!(
         "remove COMMIT and DDL from the procedures, then see \"A procedure has committed\" in docs/bridge-procedures.md"
     ))
 }

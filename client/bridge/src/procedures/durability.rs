@@ -3,8 +3,8 @@
 use super::database::Connection;
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Dialect;
-use program::i18n::Message;
-use program::message;
+use program::i18n::Text;
+use program::text;
 use std::collections::BTreeMap;
 
 /// Whether an asynchronous standby may replace the database. Only the operator knows that.
@@ -14,13 +14,12 @@ pub enum Failover {
     Never,
 }
 
-pub fn not_durable_error(next: Message) -> BridgeError {
-    BridgeError::new(Exit::Differs, message!("the database may lose a committed freeze in a crash"))
-        .next(next)
+pub fn not_durable_error(next: Text) -> BridgeError {
+    BridgeError::new(Exit::Differs, text!("the database may lose a committed freeze in a crash")).next(next)
 }
 
 fn require_setting(is_set: bool, setting: &str) -> Result<()> {
-    if is_set { Ok(()) } else { Err(not_durable_error(message!("set {setting}", setting))) }
+    if is_set { Ok(()) } else { Err(not_durable_error(text!("set {setting}", setting))) }
 }
 
 /// Fails if the database may forget a freeze.
@@ -31,8 +30,8 @@ pub async fn check(database: &mut Connection, failover: Failover) -> Result<()> 
     };
     if has_lagging_standby && failover == Failover::Possible {
         let what =
-            message!("commits wait for no standby, so a standby that takes over may lack the last freezes");
-        return Err(BridgeError::new(Exit::Differs, what).next(message!(
+            text!("commits wait for no standby, so a standby that takes over may lack the last freezes");
+        return Err(BridgeError::new(Exit::Differs, what).next(text!(
             "make the replication synchronous; if no standby ever takes over, add --no-failover"
         )));
     }

@@ -12,8 +12,8 @@ use crate::error::{BridgeError, Exit, Result};
 use crate::examination::{self, MIN_BALANCE, TEST_AMOUNT_FEN, TestAccount, unsuitable_account};
 use client::RequestId;
 use client::v1::DeclineReason;
-use program::i18n::Message;
-use program::{message, tr};
+use program::i18n::Text;
+use program::{text, tr};
 use proto::amount::format_signed;
 
 /// The number of binary digits of the largest amount that can be measured. That is more than a million yuan.
@@ -22,9 +22,9 @@ const AMOUNT_BITS: u32 = 27;
 const ORDINARY_PREFIX: &str = "gongji:K";
 const APPLICATION_PREFIX: &str = "gongji:A:check";
 
-fn fault(what: Message) -> BridgeError {
+fn fault(what: Text) -> BridgeError {
     BridgeError::new(Exit::Differs, what)
-        .next(message!("docs/bridge-procedures.md has the rules, under \"Procedures\""))
+        .next(text!("docs/bridge-procedures.md has the rules, under \"Procedures\""))
 }
 
 struct Examination<'a> {
@@ -48,10 +48,10 @@ pub async fn examine(
     ));
     let floor = account.floor.map_or(0, |floor| floor.fen().cast_signed());
     if balance < MIN_BALANCE + floor {
-        return Err(unsuitable_account(message!("the test account has too little money")));
+        return Err(unsuitable_account(text!("the test account has too little money")));
     }
     if open.measure().await? != balance {
-        return Err(durability::not_durable_error(message!(
+        return Err(durability::not_durable_error(text!(
             "keep the book in tables with transactions: a rollback has not undone a freeze"
         )));
     }
@@ -83,7 +83,7 @@ impl<'a> Examination<'a> {
         let id = person.trim().to_ascii_lowercase();
         let sql = "SELECT amount FROM gongji_accounts WHERE person = ?";
         if !database.query(sql, &[Parameter::Text(&id)]).await?.is_empty() {
-            return Err(unsuitable_account(message!("a bridge books this account")));
+            return Err(unsuitable_account(text!("a bridge books this account")));
         }
         Ok(Examination { database, person })
     }
@@ -95,18 +95,13 @@ impl<'a> Examination<'a> {
         let words = match calls::send(self.database, &[row]).await?.pop() {
             Some(Answer::Done) => return Ok(true),
             Some(Answer::NotDone(Obstacle::Refused(DeclineReason::AccountUnknown), _)) => {
-                return Err(unsuitable_account(message!("the book has no such account")));
+                return Err(unsuitable_account(text!("the book has no such account")));
             }
             Some(Answer::NotDone(Obstacle::Refused(_), _)) => return Ok(false),
             Some(Answer::NotDone(_, words)) => words,
-            _ => return Err(fault(message!("gongji_{action} has ended the transaction", action.word()))),
+            _ => return Err(fault(text!("gongji_{action} has ended the transaction", action.word()))),
         };
-        Err(fault(message!(
-            "gongji_{action} has failed for {reference}: {words}",
-            action.word(),
-            prefix,
-            words
-        )))
+        Err(fault(text!("gongji_{action} has failed for {reference}: {words}", action.word(), prefix, words)))
     }
 
     /// Begins a transaction, and freezes or unfreezes as much as the book allows. Returns that amount.
@@ -120,7 +115,7 @@ impl<'a> Examination<'a> {
         }
         if self.call(action, 1, ORDINARY_PREFIX).await? {
             self.database.roll_back().await?;
-            return Err(fault(message!("gongji_{} takes more than the test account has", action.word())));
+            return Err(fault(text!("gongji_{} takes more than the test account has", action.word())));
         }
         Ok(sum)
     }
@@ -167,7 +162,7 @@ impl<'a> Examination<'a> {
             };
             let is_done = self.call(action, amount, ORDINARY_PREFIX).await?;
             if is_done != (next_free >= 0 && next_frozen >= 0) {
-                return Err(fault(message!(
+                return Err(fault(text!(
                     "gongji_{action} gives the wrong answer for {amount} yuan, after calls that must have left {free} free and {frozen} frozen",
                     action.word(),
                     format_signed(amount),
@@ -190,7 +185,7 @@ impl<'a> Examination<'a> {
         if !self.call(Freeze, balance - floor, APPLICATION_PREFIX).await?
             || self.call(Freeze, 1, APPLICATION_PREFIX).await?
         {
-            return Err(fault(message!("gongji_freeze does not stop an application exactly at the floor")));
+            return Err(fault(text!("gongji_freeze does not stop an application exactly at the floor")));
         }
         self.database.roll_back().await
     }
@@ -208,7 +203,7 @@ impl<'a> Examination<'a> {
         ];
         for (action, prefix) in calls {
             if self.call(action, TEST_AMOUNT_FEN, prefix).await? != (prefix == ORDINARY_PREFIX) {
-                return Err(fault(message!(
+                return Err(fault(text!(
                     "a closed account must decline applications, and book all other calls"
                 )));
             }
@@ -224,7 +219,7 @@ impl<'a> Examination<'a> {
         self.commit_max_amount(Unfreeze).await?;
         paid?;
         if self.measure().await? < balance {
-            return Err(fault(message!("the province's own payment spends frozen money")));
+            return Err(fault(text!("the province's own payment spends frozen money")));
         }
         examination::pay(command).await?;
         if self.measure().await? < balance { Ok(()) } else { Err(examination::ineffective_pay_command()) }

@@ -4,7 +4,7 @@ use crate::error::{BridgeError, Exit, Result};
 use crate::ledger;
 use client::v1::FeedEvent;
 use client::{Client, FeedPage};
-use program::message;
+use program::text;
 use std::time::Instant;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -76,7 +76,7 @@ impl Inbox {
     /// Returns about `count` events from `cursor` on, never splitting an entry, and the index after them.
     pub fn peek(&mut self, cursor: i64, count: usize) -> Result<(&[FeedEvent], i64)> {
         if cursor < self.from {
-            return Err(BridgeError::new(Exit::InputOutput, message!("database: the cursor has gone back")));
+            return Err(BridgeError::new(Exit::InputOutput, text!("database: the cursor has gone back")));
         }
         // Another bridge may have booked some of the events.
         self.advance(cursor);

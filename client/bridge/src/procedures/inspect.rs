@@ -14,7 +14,7 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::examination::{TestAccount, conclude};
 use crate::ledger::{check_ledger, ledger_error};
 use crate::settings::{DatabaseSettings, Dialect, Settings};
-use program::{message, tr};
+use program::{text, tr};
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -72,7 +72,7 @@ pub(super) async fn check(
 /// Calls each procedure for a person without an account, and rolls the call back. Each must refuse it.
 async fn check_procedures(database: &mut Connection) -> Result<()> {
     if calls::routine_version(database).await? != Some(VERSION) {
-        let error = BridgeError::new(Exit::WrongState, message!("the routine gongji_call is outdated"));
+        let error = BridgeError::new(Exit::WrongState, text!("the routine gongji_call is outdated"));
         return Err(error.next("gongji-bridge init"));
     }
     let reference = "gongji:check";
@@ -87,28 +87,28 @@ async fn check_procedures(database: &mut Connection) -> Result<()> {
         return Err(match answer {
             Some(Answer::NotDone(Obstacle::Refused(_), _)) => continue,
             Some(Answer::Done) => {
-                let what = message!("gongji_{} answers OK for a person who has no account", action);
-                BridgeError::new(Exit::Usage, what).next(message!("let it answer ACCOUNT_UNKNOWN"))
+                let what = text!("gongji_{} answers OK for a person who has no account", action);
+                BridgeError::new(Exit::Usage, what).next(text!("let it answer ACCOUNT_UNKNOWN"))
             }
             Some(Answer::TransactionEnded) => {
-                BridgeError::new(Exit::Usage, message!("gongji_{action} has ended the transaction", action))
-                    .next(message!("remove COMMIT, ROLLBACK and DDL from the procedures"))
+                BridgeError::new(Exit::Usage, text!("gongji_{action} has ended the transaction", action))
+                    .next(text!("remove COMMIT, ROLLBACK and DDL from the procedures"))
             }
             Some(Answer::NotDone(Obstacle::Trouble(Trouble::BadAnswer), _)) => {
-                let what = message!(
+                let what = text!(
                     "gongji_{action} has answered {reference} with neither OK nor a known reason",
                     action,
                     reference
                 );
                 BridgeError::new(Exit::InputOutput, what)
-                    .next(message!("docs/bridge-procedures.md lists the answers"))
+                    .next(text!("docs/bridge-procedures.md lists the answers"))
             }
             Some(Answer::NotDone(_, words)) => {
                 let what =
-                    message!("gongji_{action} has failed for {reference}: {words}", action, reference, words);
+                    text!("gongji_{action} has failed for {reference}: {words}", action, reference, words);
                 BridgeError::new(Exit::InputOutput, what)
             }
-            Some(Answer::Waits | Answer::Later) | None => unreadable(message!("the answer of gongji_call")),
+            Some(Answer::Waits | Answer::Later) | None => unreadable(text!("the answer of gongji_call")),
         });
     }
     Ok(())
@@ -150,10 +150,7 @@ pub async fn balances(
         !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
     };
     if view.is_some_and(|view| !view.split('.').all(is_name)) {
-        return Err(BridgeError::new(
-            Exit::Usage,
-            message!("--view must be a name of letters, digits and _"),
-        ));
+        return Err(BridgeError::new(Exit::Usage, text!("--view must be a name of letters, digits and _")));
     }
 
     let mut database = Connection::open(server).await?;
@@ -171,9 +168,8 @@ pub async fn balances(
     let cursor = Cursor::read(&mut database, &settings.province.to_string()).await?;
     cursor.check_phase()?;
 
-    let write_error = |error| {
-        BridgeError::new(Exit::InputOutput, message!("cannot write {}", out.display())).because(error)
-    };
+    let write_error =
+        |error| BridgeError::new(Exit::InputOutput, text!("cannot write {}", out.display())).because(error);
     let mut partial = out.as_os_str().to_owned();
     partial.push(".partial");
     let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&partial);
@@ -191,9 +187,8 @@ pub async fn balances(
     print(cursor.reflected_index().to_string());
 
     if view.rsplit('.').next().is_some_and(|name| name.eq_ignore_ascii_case(BRIDGE_VIEW)) {
-        let what =
-            message!("the file comes from the bridge's own tables, so it proves nothing about the book");
-        let next = message!("create the view book_balances: see \"Compare\" in docs/bridge-procedures.md");
+        let what = text!("the file comes from the bridge's own tables, so it proves nothing about the book");
+        let next = text!("create the view book_balances: see \"Compare\" in docs/bridge-procedures.md");
         return Err(BridgeError::new(Exit::Differs, what).next(next));
     }
     Ok(())

@@ -15,7 +15,7 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
 use client::v1::{BookAccount, DebitAccount, DebitReason, FreedId};
 use client::{BookAccounts, RequestId};
-use program::message;
+use program::text;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
@@ -47,7 +47,7 @@ pub async fn open(ledger: &Ledger, status: &LedgerStatus) -> Result<BookAccounts
     {
         return Err(BridgeError::new(
             Exit::Unreachable,
-            message!("ledger: it has changed while its accounts were listed"),
+            text!("ledger: it has changed while its accounts were listed"),
         ));
     }
     Ok(list)
@@ -243,7 +243,7 @@ impl Listing<'_> {
         for listed in row.applications.iter().filter(|listed| !known.contains(&listed.application)) {
             let id = &listed.application;
             let index = id.split('-').next().and_then(|index| index.parse().ok());
-            let index: i64 = index.ok_or_else(|| unreadable(message!("the id of an event")))?;
+            let index: i64 = index.ok_or_else(|| unreadable(text!("the id of an event")))?;
             let relation =
                 plan.applications.get(id).map(|earlier| earlier.relation.clone()).unwrap_or_default();
             let open = OpenApplication {

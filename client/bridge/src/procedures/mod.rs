@@ -48,14 +48,14 @@ use crate::settings::{DatabaseSettings, Settings};
 use changeover::StartingPoint;
 use database::Connection;
 use durability::Failover;
-use program::{message, tr};
+use program::{text, tr};
 use std::time::Duration;
 
 /// The timeout of the statements of `init`, which may index and fill large tables.
 const INIT_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 fn needs_http_book_error(what: &str, next: &str) -> BridgeError {
-    BridgeError::new(Exit::Usage, message!("{} is only for a book by HTTP", what)).next(next)
+    BridgeError::new(Exit::Usage, text!("{} is only for a book by HTTP", what)).next(next)
 }
 
 /// Executes a command.

@@ -6,7 +6,7 @@ use crate::call::{Action, DEBIT_PREFIX, IMPORT_PREFIX, fen, funding_reference};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use client::v1::event::Kind;
 use client::v1::{DeclineReason, FeedEvent, Posting, PostingKind};
-use program::message;
+use program::text;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
@@ -54,9 +54,9 @@ words! {
 /// The error for accounts that are externally held again without a hand-back, and that the bridge cannot
 /// correct by itself.
 pub fn missed_hand_back() -> BridgeError {
-    let what = message!("the ledger has kept the accounts without a hand-back, and may have credited money");
+    let what = text!("the ledger has kept the accounts without a hand-back, and may have credited money");
     BridgeError::new(Exit::WrongState, what)
-        .next(message!("see \"Recover\" in docs/bridge-procedures.md, then gongji-bridge take-over --again"))
+        .next(text!("see \"Recover\" in docs/bridge-procedures.md, then gongji-bridge take-over --again"))
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -308,7 +308,7 @@ impl Plan {
             // The province has frozen this itself.
             PostingKind::Funded => account.call(Action::Unfreeze, amount, reference),
             PostingKind::Debited | PostingKind::Freed => {}
-            PostingKind::Unspecified => return Err(unreadable(message!("a kind of posting"))),
+            PostingKind::Unspecified => return Err(unreadable(text!("a kind of posting"))),
         }
         Ok(())
     }
@@ -366,7 +366,7 @@ impl Plan {
                     account.mark_emptied(&format!("{reference}:freeze"));
                 }
             }
-            PostingKind::Unspecified => return Err(unreadable(message!("a kind of posting"))),
+            PostingKind::Unspecified => return Err(unreadable(text!("a kind of posting"))),
         }
         Ok(())
     }

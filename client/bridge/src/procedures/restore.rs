@@ -13,7 +13,7 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
 use client::Error;
 use client::v1::event::Kind;
-use program::message;
+use program::text;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -37,9 +37,7 @@ async fn probe_feed_resumption(ledger: &Ledger, index: i64) -> Result<Resumption
         (_, Some(lost)) => Ok(Resumption::LostFrom(lost.start.cast_signed())),
         (Ok(Err(Error::Compacted { .. })), None) => Ok(Resumption::Gone),
         (Ok(Err(error)), None) => Err(ledger_error(error)),
-        (Err(_), None) => {
-            Err(BridgeError::new(Exit::Unreachable, message!("ledger: the feed does not answer")))
-        }
+        (Err(_), None) => Err(BridgeError::new(Exit::Unreachable, text!("ledger: the feed does not answer"))),
     }
 }
 
@@ -95,8 +93,8 @@ pub async fn follow(ledger: &Ledger, database: &mut Connection, status: &LedgerS
         } else if can_correct(&cursor, status) {
             correct(ledger, database, &mut cursor, status, gap).await?;
         } else {
-            let what = message!("the ledger was restored, and its changeover does not fit the take-over");
-            return Err(BridgeError::new(Exit::WrongState, what).next(message!(
+            let what = text!("the ledger was restored, and its changeover does not fit the take-over");
+            return Err(BridgeError::new(Exit::WrongState, what).next(text!(
                 "see \"Recover\" in docs/bridge-procedures.md, then gongji-bridge take-over --again"
             )));
         }
@@ -158,7 +156,7 @@ async fn undo_lost_events(database: &mut Connection, lost_from: i64) -> Result<(
         );
         for row in database.query(&sql, &range).await? {
             let event = store::decode(&row.text(0))?;
-            let change = plan::kind(&event).ok_or_else(|| unreadable(message!("an event")))?;
+            let change = plan::kind(&event).ok_or_else(|| unreadable(text!("an event")))?;
             let mut batch = match change {
                 Kind::IdReplaced(ids) if !ids.joined => {
                     Batch::load(database, &[], &[&ids.former, &ids.person]).await?

@@ -4,7 +4,7 @@ use super::cursor::{Cursor, VERSION};
 use super::database::{Connection, Parameter};
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Dialect;
-use program::message;
+use program::text;
 
 /// The columns of a table or a view, whose name may begin with a schema. There are none if it does not exist.
 pub async fn columns(database: &mut Connection, name: &str) -> Result<Vec<String>> {
@@ -105,9 +105,9 @@ pub async fn create(database: &mut Connection, province: &str, example_book: boo
         if database.row(sql, &[]).await?.number(0)? > 0 {
             let error = BridgeError::new(
                 Exit::WrongState,
-                message!("the database has procedures of its own, which the example would replace"),
+                text!("the database has procedures of its own, which the example would replace"),
             );
-            return Err(error.next(message!("try the example in another database")));
+            return Err(error.next(text!("try the example in another database")));
         }
         database.script(book).await?;
     }

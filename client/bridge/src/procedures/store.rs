@@ -7,7 +7,7 @@ use super::plan::{Application, Plan, Share, Stage};
 use crate::call::{Action, fen, reason_name, reason_of};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use client::v1::FeedEvent;
-use program::message;
+use program::text;
 use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, SerializeOptions};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -101,7 +101,7 @@ struct EncodedEvent {
 
 fn encode(event: &FeedEvent) -> Result<EncodedEvent> {
     let mut message = DynamicMessage::new(EVENT.clone());
-    message.transcode_from(event).map_err(|_| unreadable(message!("an event")))?;
+    message.transcode_from(event).map_err(|_| unreadable(text!("an event")))?;
     let mut kind = String::new();
     if let Some(inner) = message.get_field_by_name("event")
         && let Some((field, _)) = inner.as_message().and_then(|inner| inner.fields().next())
@@ -111,17 +111,14 @@ fn encode(event: &FeedEvent) -> Result<EncodedEvent> {
 
     let mut json = serde_json::Serializer::new(Vec::new());
     let options = SerializeOptions::new().use_proto_field_name(true);
-    message.serialize_with_options(&mut json, &options).map_err(|_| unreadable(message!("an event")))?;
+    message.serialize_with_options(&mut json, &options).map_err(|_| unreadable(text!("an event")))?;
     Ok(EncodedEvent { kind, body: String::from_utf8(json.into_inner()).expect("JSON is UTF-8") })
 }
 
 /// Reads the `body` of a row of `gongji_events`.
 pub fn decode(body: &str) -> Result<FeedEvent> {
     let message = DynamicMessage::deserialize(EVENT.clone(), &mut serde_json::Deserializer::from_str(body));
-    message
-        .ok()
-        .and_then(|message| message.transcode_to().ok())
-        .ok_or_else(|| unreadable(message!("an event")))
+    message.ok().and_then(|message| message.transcode_to().ok()).ok_or_else(|| unreadable(text!("an event")))
 }
 
 /// Adds events with their postings.
@@ -130,7 +127,7 @@ pub async fn record(database: &mut Connection, events: &[FeedEvent]) -> Result<(
     let mut postings = Vec::new();
     for event in events {
         let id: Vec<i64> = event.id.split('-').map_while(|part| part.parse().ok()).collect();
-        let [index, place, number] = id[..] else { return Err(unreadable(message!("the id of an event"))) };
+        let [index, place, number] = id[..] else { return Err(unreadable(text!("the id of an event"))) };
         let at = event.at.map_or(0, |at| at.seconds * 1_000 + i64::from(at.nanos) / 1_000_000);
         let EncodedEvent { kind, body } = encode(event)?;
         rows.push(json!([index, place, number, at, kind, event.institution, body]));
@@ -163,10 +160,9 @@ pub async fn check_no_events_from(database: &mut Connection, next: i64) -> Resul
     if database.query(sql, &[Parameter::Number(next)]).await?.is_empty() {
         return Ok(());
     }
-    let what = message!("gongji_events has events from index {next} on already", next);
-    Err(BridgeError::new(Exit::WrongState, what).next(message!(
-        "if the ledger has lost them, move these rows out of gongji_events and gongji_postings"
-    )))
+    let what = text!("gongji_events has events from index {next} on already", next);
+    Err(BridgeError::new(Exit::WrongState, what)
+        .next(text!("if the ledger has lost them, move these rows out of gongji_events and gongji_postings")))
 }
 
 async fn read_applications(database: &mut Connection, ids: &[&str]) -> Result<BTreeMap<String, Application>> {

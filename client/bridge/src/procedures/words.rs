@@ -16,7 +16,7 @@ macro_rules! words {
             pub fn of(word: &str) -> crate::error::Result<$name> {
                 match word {
                     $($word => Ok($name::$variant),)*
-                    _ => Err(crate::error::unreadable(message!("a value in the bridge's tables"))),
+                    _ => Err(crate::error::unreadable(text!("a value in the bridge's tables"))),
                 }
             }
         }

@@ -2,8 +2,8 @@
 
 use super::{DEFAULT_TIMEOUT, invalid_setting, read_text};
 use crate::error::{BridgeError, Exit, Result};
-use program::message;
 use program::settings::value;
+use program::text;
 use serde::Deserialize;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -60,11 +60,11 @@ impl DatabaseSettings {
         let Some(path) = &self.password_file else { return Ok(None) };
         let text = read_text(path)?;
         if fs::metadata(path).is_ok_and(|file| file.permissions().mode() & WORLD_ACCESS_BITS != 0) {
-            let error = BridgeError::new(Exit::Usage, message!("everybody may read {}", path.display()));
+            let error = BridgeError::new(Exit::Usage, text!("everybody may read {}", path.display()));
             return Err(error.next(format!("chmod o= {}", path.display())));
         }
         match text.trim_end_matches(['\r', '\n']) {
-            "" => Err(invalid_setting(message!("{} is empty", path.display()))),
+            "" => Err(invalid_setting(text!("{} is empty", path.display()))),
             password => Ok(Some(password.to_owned())),
         }
     }

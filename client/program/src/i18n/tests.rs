@@ -2,13 +2,13 @@
 
 use super::relayed::{CLAP_TEXTS, CONNECTION, FIELD_ERROR_TEXTS, NODE_FAULT_TEXTS, NODE_NOTE_TEXTS, STATUS};
 use super::*;
-use crate::{message, tr};
+use crate::{text, tr};
 
 #[test]
 fn a_message_keeps_its_english_for_the_log() {
     in_chinese(|| {
-        let inner = message!("cannot write the output");
-        let outer = message!("error: {}", inner);
+        let inner = text!("cannot write the output");
+        let outer = text!("error: {}", inner);
         assert_eq!(outer.to_string(), "错误：无法写出结果");
         assert_eq!(outer.english(), "error: cannot write the output");
     });

@@ -1,7 +1,7 @@
 //! The revocation lists of the authorities that issue client certificates.
 
-use crate::i18n::Message;
-use crate::message;
+use crate::i18n::Text;
+use crate::text;
 use crate::tls::config::read;
 use client::trust::ListSignature;
 use rustls::pki_types::pem::PemObject;
@@ -35,24 +35,24 @@ impl RevocationList {
         file: &Path,
         authorities: &[CertificateDer<'_>],
         ca_file: &Path,
-    ) -> Result<Vec<RevocationList>, Message> {
+    ) -> Result<Vec<RevocationList>, Text> {
         let bytes = read(file)?;
         let in_pem: Result<Vec<_>, _> = CertificateRevocationListDer::pem_slice_iter(&bytes).collect();
         let lists = in_pem.ok().filter(|lists| !lists.is_empty()).unwrap_or_else(|| vec![bytes.into()]);
         let no_list = || {
-            message!(
+            text!(
                 "{} has no revocation list of X.509 version 2 with an accepted signature: SHA-256 is accepted, and SHA-1 is not",
                 file.display()
             )
         };
         let verify = |der: CertificateRevocationListDer<'static>| match ListSignature::of(&der, authorities) {
             Ok(ListSignature::By(_)) => RevocationList::parse(&der).ok_or_else(no_list),
-            Ok(ListSignature::Wrong) => Err(message!(
+            Ok(ListSignature::Wrong) => Err(text!(
                 "a list in {file} has a wrong signature: copy it again from its authority in {ca_file}",
                 file.display(),
                 ca_file.display()
             )),
-            Ok(ListSignature::UnknownIssuer) => Err(message!(
+            Ok(ListSignature::UnknownIssuer) => Err(text!(
                 "a list in {file} cannot be verified: append the certificate of its issuer to {ca_file}",
                 file.display(),
                 ca_file.display()

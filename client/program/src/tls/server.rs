@@ -1,7 +1,7 @@
 //! The server's end of TLS, towards hospitals and browsers, and the authorities of their client certificates.
 
-use crate::i18n::Message;
-use crate::message;
+use crate::i18n::Text;
+use crate::text;
 use crate::tls::config::{Identity, certificates, no_certificate_message, private_key};
 use crate::tls::revocation::{RevocationList, revocation_key};
 use crate::tls::{provider, provider_without_p384};
@@ -43,7 +43,7 @@ impl ServerCertificate {
     /// If there are authorities of clients, the handshake asks for a certificate of one of them. It takes any
     /// or none, and only proves that the client has the key. The service must [check](ClientAuthority::check)
     /// the certificate itself.
-    pub fn read(identity: Identity<'_>, clients: &[&ClientAuthority]) -> Result<ServerCertificate, Message> {
+    pub fn read(identity: Identity<'_>, clients: &[&ClientAuthority]) -> Result<ServerCertificate, Text> {
         let Identity { cert_file, key_file } = identity;
         let chain = certificates(cert_file)?;
         let (_, own) = parse_x509_certificate(&chain[0]).map_err(|_| no_certificate_message(cert_file))?;
@@ -63,7 +63,7 @@ impl ServerCertificate {
             let config = config.with_safe_default_protocol_versions().expect("ring supports TLS 1.2 and 1.3");
             let config = config.with_client_cert_verifier(verifier.clone());
             config.with_single_cert(chain.clone(), key.clone_key()).map(Arc::new).map_err(|_| {
-                message!("{} is not the RSA, ECDSA or Ed25519 key of tls_cert_file", key_file.display())
+                text!("{} is not the RSA, ECDSA or Ed25519 key of tls_cert_file", key_file.display())
             })
         };
         Ok(ServerCertificate {
@@ -105,7 +105,7 @@ pub struct ClientAuthority {
 impl ClientAuthority {
     /// Reads the authorities (PEM), and the revocation lists (PEM or DER) that they have signed. If there are
     /// lists, a certificate is accepted only if its issuer has one.
-    pub fn read(ca_file: &Path, crl_file: Option<&Path>) -> Result<ClientAuthority, Message> {
+    pub fn read(ca_file: &Path, crl_file: Option<&Path>) -> Result<ClientAuthority, Text> {
         let certificates = certificates(ca_file)?;
         let mut roots = RootCertStore::empty();
         for certificate in &certificates {

@@ -5,7 +5,7 @@ use crate::call::Action;
 use crate::error::Result;
 use crate::http::book::{Call, Decision};
 use client::v1::DeclineReason;
-use program::{message, tr};
+use program::{text, tr};
 
 const BELOW_FLOOR: Decision = Decision::Refused(DeclineReason::BelowFloor);
 
@@ -30,8 +30,7 @@ impl Examination<'_> {
         };
         let province = area / 10_000 * 10_000;
         let other = if area / 100 % 100 == 1 { province + 200 } else { province + 100 };
-        let fault =
-            message!("/freeze accepts an application that names another area than that of the account");
+        let fault = text!("/freeze accepts an application that names another area than that of the account");
         let declined = Decision::Refused(DeclineReason::Other);
         self.expect_no_change(&self.application(TEST_AMOUNT_FEN, Some(other)), declined, fault).await?;
         self.findings.push(tr!("areas: an application for another area is declined"));
@@ -43,7 +42,7 @@ impl Examination<'_> {
         let free = self.figures.balance - self.figures.frozen;
         let has_floor = match account.floor.map(|floor| floor.fen().cast_signed()) {
             Some(floor @ 1..) => {
-                let fault = message!(
+                let fault = text!(
                     "/freeze lets an application go below the floor: does the book read `is_application`?"
                 );
                 self.expect_success(&self.application(free - floor, account.area)).await?;
@@ -54,7 +53,7 @@ impl Examination<'_> {
                 BELOW_FLOOR => true,
                 Decision::Done if self.figures.frozen == self.figures.balance => false,
                 _ => {
-                    self.fault(message!("/freeze does not freeze the amount of an application"));
+                    self.fault(text!("/freeze does not freeze the amount of an application"));
                     false
                 }
             },
@@ -76,7 +75,7 @@ impl Examination<'_> {
             return Ok(());
         };
         let Some(mut closed) = Examination::begin(self.book, person).await? else {
-            self.fault(message!("the book does not find the closed account"));
+            self.fault(text!("the book does not find the closed account"));
             return Ok(());
         };
         match &self.figures.account_id {
@@ -84,7 +83,7 @@ impl Examination<'_> {
                 .findings
                 .push(tr!("account_id: the book gives none, so accounts are told apart by their balances")),
             name if *name == closed.figures.account_id => {
-                self.fault(message!("two accounts have the same `account_id`"))
+                self.fault(text!("two accounts have the same `account_id`"))
             }
             Some(_) => {
                 self.findings.push(tr!("account_id: it stays the same, and differs between two accounts"))
@@ -93,11 +92,10 @@ impl Examination<'_> {
         let spent = closed.figures.spent;
         closed.set_figures(0, spent - TEST_AMOUNT_FEN).await?;
         let blocked = Decision::Refused(DeclineReason::AccountBlocked);
-        let fault = message!("/freeze accepts an application: does the book read `is_application`?");
+        let fault = text!("/freeze accepts an application: does the book read `is_application`?");
         closed.expect_no_change(&closed.application(TEST_AMOUNT_FEN, account.area), blocked, fault).await?;
         closed.set_figures(0, spent).await?;
-        self.faults
-            .extend(closed.faults.into_iter().map(|fault| message!("in the closed account: {}", fault)));
+        self.faults.extend(closed.faults.into_iter().map(|fault| text!("in the closed account: {}", fault)));
         self.findings
             .push(tr!("closed and blocked accounts: they decline applications, and book all other calls"));
         Ok(())

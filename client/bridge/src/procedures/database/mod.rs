@@ -14,8 +14,8 @@ use crate::settings::{DatabaseSettings, Dialect, invalid_setting};
 use mysql::{MysqlCanceller, MysqlDriver};
 use postgresql::PostgresqlDriver;
 use postgresql_cancel::PostgresqlCanceller;
-use program::i18n::Message;
-use program::message;
+use program::i18n::Text;
+use program::text;
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -41,7 +41,7 @@ impl Row {
 
     pub fn number(&self, column: usize) -> Result<i64> {
         let number = self.0.get(column).and_then(|text| text.parse().ok());
-        number.ok_or_else(|| database_error(message!("column {} of an answer is not a number", column + 1)))
+        number.ok_or_else(|| database_error(text!("column {} of an answer is not a number", column + 1)))
     }
 }
 
@@ -86,7 +86,7 @@ pub struct Connection {
 }
 
 fn database_error(cause: impl Display) -> BridgeError {
-    BridgeError::new(Exit::InputOutput, message!("database: {}", cause))
+    BridgeError::new(Exit::InputOutput, text!("database: {}", cause))
 }
 
 fn connection_error(error: &(dyn std::error::Error + 'static)) -> BridgeError {
@@ -95,23 +95,23 @@ fn connection_error(error: &(dyn std::error::Error + 'static)) -> BridgeError {
 
 /// The error of a database without the bridge's tables.
 pub fn no_tables() -> BridgeError {
-    BridgeError::new(Exit::WrongState, message!("the database lacks a table or a view"))
+    BridgeError::new(Exit::WrongState, text!("the database lacks a table or a view"))
         .next("gongji-bridge init")
 }
 
-fn unsuitable_server(lack: Message) -> BridgeError {
+fn unsuitable_server(lack: Text) -> BridgeError {
     BridgeError::new(Exit::Usage, lack).next(supported_servers_advice())
 }
 
 /// The advice for a server that may lack something.
-fn supported_servers_advice() -> Message {
-    message!(
+fn supported_servers_advice() -> Text {
+    text!(
         "stored procedures need PostgreSQL 9.6, MySQL 8.0 or MariaDB 10.6, or a later version; with any other database, offer the book by HTTP: docs/bridge.md"
     )
 }
 
 fn no_answer(limit: Duration) -> BridgeError {
-    database_error(message!("no answer within {} s", limit.as_secs_f64()))
+    database_error(text!("no answer within {} s", limit.as_secs_f64()))
 }
 
 async fn with_timeout<T>(limit: Duration, work: impl Future<Output = Result<T>>) -> Result<T> {
@@ -176,7 +176,7 @@ impl Connection {
             Ok(Connection { driver: Some(driver), canceller, is_running: false, has_unicode, timeout })
         };
         with_timeout(timeout, open).await.map_err(|error| {
-            error.context(message!("cannot connect to {host}:{port}", settings.host, settings.port()))
+            error.context(text!("cannot connect to {host}:{port}", settings.host, settings.port()))
         })
     }
 
@@ -230,10 +230,7 @@ impl Connection {
 
     /// Runs a statement that returns one row.
     pub async fn row(&mut self, sql: &str, parameters: &[Parameter<'_>]) -> Result<Row> {
-        self.query(sql, parameters)
-            .await?
-            .pop()
-            .ok_or_else(|| database_error(message!("an answer has no row")))
+        self.query(sql, parameters).await?.pop().ok_or_else(|| database_error(text!("an answer has no row")))
     }
 
     /// Runs a statement without parameters, or a whole file as the database's own client would.
@@ -252,9 +249,7 @@ impl Connection {
             self.cancel_and_close().await;
         }
         self.is_running = self.driver.is_some();
-        self.driver
-            .as_mut()
-            .ok_or_else(|| database_error(message!("the connection was closed after an error")))
+        self.driver.as_mut().ok_or_else(|| database_error(text!("the connection was closed after an error")))
     }
 
     /// Takes the outcome of a statement. There is none after a timeout.

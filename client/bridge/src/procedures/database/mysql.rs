@@ -9,7 +9,7 @@ use crate::error::Result;
 use crate::settings::DatabaseSettings;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, Error, Opts, OptsBuilder, Params, Value};
-use program::message;
+use program::text;
 use rustls::ClientConfig;
 use std::sync::Arc;
 use tokio::task::AbortHandle;
@@ -88,7 +88,7 @@ async fn check_sql(connection: &mut Conn) -> Result<()> {
         Err(Error::Server(answer)) if UNKNOWN_SQL.contains(&answer.code) => {
             let (major, minor, patch) = connection.server_version();
             let version = format!("{major}.{minor}.{patch}");
-            Err(unsuitable_server(message!("the server, of version {version}, lacks JSON_TABLE", version)))
+            Err(unsuitable_server(text!("the server, of version {version}, lacks JSON_TABLE", version)))
         }
         outcome => Ok(outcome.map_err(failure)?),
     }

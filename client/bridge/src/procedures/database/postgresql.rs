@@ -10,7 +10,7 @@ use super::{
 };
 use crate::error::{BridgeError, Result, with_causes};
 use crate::settings::DatabaseSettings;
-use program::message;
+use program::text;
 use rustls::ClientConfig;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -121,10 +121,7 @@ impl PostgresqlDriver {
         let numbers = version.split(|letter: char| !letter.is_ascii_digit());
         let numbers: Vec<u32> = numbers.map_while(|number| number.parse().ok()).collect();
         if !numbers.is_empty() && numbers[..] < OLDEST_VERSION[..] {
-            return Err(unsuitable_server(message!(
-                "the server has the SQL of PostgreSQL {version}",
-                version
-            )));
+            return Err(unsuitable_server(text!("the server has the SQL of PostgreSQL {version}", version)));
         }
         let has_unicode = connection.parameter("server_encoding") == Some("UTF8");
         // The client reports the end of the connection, too.

@@ -4,7 +4,7 @@
 use super::{Connection, Parameter, Row, database_error};
 use crate::error::Result;
 use crate::settings::Dialect;
-use program::message;
+use program::text;
 use serde_json::Value;
 
 /// The size of a batch of rows at which its statement is sent. Servers take at least 16 MiB by default.
@@ -83,7 +83,7 @@ async fn run(database: &mut Connection, sql: &str, rows: impl Iterator<Item = Va
 
 fn parameter(value: &Value) -> Result<Parameter<'_>> {
     let parameter = value.as_str().map(Parameter::Text).or(value.as_i64().map(Parameter::Number));
-    parameter.ok_or_else(|| database_error(message!("a value is neither a text nor a number")))
+    parameter.ok_or_else(|| database_error(text!("a value is neither a text nor a number")))
 }
 
 /// The same JSON in ASCII. Other characters can only stand in its strings, where an escape means the same.
