@@ -28,6 +28,7 @@ use host::Task;
 use host::clock::Clock;
 use host::fault::Fault;
 use port::{Connections, Ports};
+use proto::text;
 use proto::v1::peer_server::PeerServer;
 use recovery::Storage;
 use state::{State, StateSettings};
@@ -347,7 +348,7 @@ fn check_security(settings: &Settings, addresses: Addresses) -> Result<(), Fault
     let is_unprotected = !has_certificate || settings.console.drill.is_some();
     let all = [addresses.peer, addresses.api, addresses.console];
     if is_unprotected && let Some(open) = all.into_iter().find(|address| !address.ip().is_loopback()) {
-        let what = format!("without certificates, anybody who can reach {open} controls the ledger");
+        let what = text!("without certificates, anybody who can reach {open} controls the ledger", open);
         let hint = "listen at 127.0.0.1 only, or give the node its certificate: gongji cert --help";
         return Err(Fault::config(what, hint));
     }

@@ -65,6 +65,7 @@ export const HIDDEN_FIELDS = {
   'The flow shows amounts.': 'Flow.payments',
 
   // Nodes.
+  'With them, `gongji status` translates `trouble`. A page has its own words for the warnings.': 'NodeStatus.notes',
   'They serve the libraries.': 'ServerInfoResponse.version,batch_max,message_bytes_max,instance,ledger,applied_index,witness_key,rule_level',
   'It concerns the founding of a cluster, and `gongji status` names the command that is missing.': 'StatusResponse.scheme_not_started',
   'Operators get them from `gongji status`. The pages show the warnings and the fitness that follow from them.': `Margin.unfit

@@ -92,7 +92,7 @@ fn assert_names_field(status: &Status, field: &str, what: &str) {
         found.ends_with(field) || found.contains(&format!(".{field}.")),
         "{what}: names {found}, not {field}"
     );
-    assert!(!problem.is_empty() && status.message().contains(&problem), "{what}: {status:?}");
+    assert!(!problem.is_empty() && status.message().contains(problem.as_str()), "{what}: {status:?}");
 }
 
 #[test]

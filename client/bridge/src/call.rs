@@ -3,7 +3,7 @@
 use crate::error::{Result, unreadable};
 use client::Yuan;
 use client::v1::{DeclineReason, JoinUndone};
-use program::text;
+use proto::text;
 use serde::{Deserialize, Serialize};
 
 /// The id of a person who has no account.

@@ -4,9 +4,9 @@
 //! languages, and becomes a [`CliError`] only when it is shown.
 
 use program::CliError;
-use program::i18n::{Text, in_english};
+use program::i18n::{in_english, translate};
 use program::mask::replace_secrets;
-use program::text;
+use proto::{Text, text};
 use std::fmt;
 
 /// The exit codes of the bridge. The numbers are those of `gongji`.
@@ -73,11 +73,11 @@ impl BridgeError {
     pub fn for_user(&self) -> CliError {
         let error = CliError {
             exit: self.exit as u8,
-            what: mask(&self.what),
+            what: mask(&translate(&self.what)),
             why: Vec::new(),
-            next: self.next.to_string(),
+            next: translate(&self.next),
         };
-        self.why.iter().fold(error, |error, why| error.because(mask(why)))
+        self.why.iter().fold(error, |error, why| error.because(mask(&translate(why))))
     }
 
     /// The error in English. It never names a person.

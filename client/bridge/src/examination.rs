@@ -2,8 +2,8 @@
 
 use crate::error::{BridgeError, Exit, Result};
 use client::Yuan;
-use program::i18n::Text;
-use program::{text, tr};
+use program::tr;
+use proto::{Text, text};
 use std::process::Stdio;
 
 /// The least balance of a test account above its floor, in fen.

@@ -5,7 +5,7 @@ use crate::error::{BridgeError, Exit, Result, mask};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error, time_of};
 use client::v1::{PostingKind, Relation, RelationState};
 use client::{Error, Outcome, Reason, Side};
-use program::text;
+use proto::text;
 use std::time::{Duration, SystemTime};
 use tokio::time::sleep;
 

@@ -5,8 +5,8 @@ use crate::settings::Settings;
 use client::trust::{Job, Name, Purpose};
 use client::v1::{AccountKeepingVersion, ExportTable, FeedEvent, ReportExport};
 use client::{Caller, Client, Error, Keyring, Outcome};
-use program::describe_client_error;
-use program::{text, tr};
+use program::tr;
+use proto::text;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 use tonic::Code;
@@ -105,7 +105,7 @@ pub fn time_of(timestamp: Option<prost_types::Timestamp>) -> SystemTime {
 
 /// Converts an error of the SDK.
 pub fn ledger_error(error: Error) -> BridgeError {
-    let with_exit = |exit| BridgeError::new(exit, text!("ledger: {}", describe_client_error(&error)));
+    let with_exit = |exit| BridgeError::new(exit, text!("ledger: {}", error.text()));
     match &error {
         Error::Compacted { .. } | Error::Rejected { code: Code::OutOfRange, .. } => {
             with_exit(Exit::WrongState).next(text!(
@@ -136,8 +136,8 @@ fn open_keyring(folder: &Path, province: u8, caller: &Caller) -> Result<Keyring>
     let broad = Name::Province(province);
     let problem = match keys.authorities().own(pair) {
         Ok(_) if pair.names.contains(&narrow) || pair.names.contains(&broad) => return Ok(keyring),
-        Ok(_) => format!("{}.crt has neither the name {narrow} nor {broad}", pair.file),
-        Err(refused) => format!("{}.crt is refused: {refused}", pair.file),
+        Ok(_) => text!("{}.crt has neither the name {narrow} nor {broad}", pair.file, narrow, broad),
+        Err(refused) => text!("{}.crt is refused: {refused}", pair.file, refused.text()),
     };
     Err(ledger_error(Error::Certificates { folder: folder.into(), problem }))
 }

@@ -6,7 +6,7 @@ use bridge::settings::Settings;
 use clap::CommandFactory;
 use program::CliError;
 use program::log::{self, LogFormat};
-use program::text;
+use proto::text;
 use std::process::ExitCode;
 use tokio::signal::unix::{SignalKind, signal};
 

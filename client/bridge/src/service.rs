@@ -3,7 +3,7 @@
 use crate::error::{BridgeError, Exit, Result};
 use crate::monitor::Monitor;
 use crate::settings::Settings;
-use program::text;
+use proto::text;
 use sd_notify::NotifyState;
 use std::io::{self, Write};
 use std::sync::Arc;

@@ -8,10 +8,10 @@ pub use database::{DatabaseSettings, Dialect};
 
 use crate::error::{BridgeError, Exit, Result};
 use program::CliError;
-use program::i18n::Text;
 use program::log::{LevelFilter, LogSettings, Targets, parse_filter};
 use program::settings::{SettingsFile, invalid_value, value};
-use program::{text, tr};
+use program::tr;
+use proto::{Text, text};
 use serde::Deserialize;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;

@@ -410,7 +410,7 @@ fn nonsense_is_no_answer_and_is_not_quoted() {
     ];
     for (old, new) in changes {
         let error = Answer::parse(answer.replace(old, new).as_bytes()).expect_err(new);
-        assert!(error.english().is_ascii(), "{error}");
+        assert!(error.is_ascii(), "{error}");
     }
     for length in 0..answer.len() {
         assert!(Answer::parse(&answer.as_bytes()[..length]).is_err());

@@ -6,7 +6,7 @@ use crate::province::{Running, gongji_bridge};
 use bridge::arguments::Arguments;
 use bridge::settings::Settings;
 use clap::CommandFactory;
-use program::i18n::relayed::is_english;
+use program::i18n::is_english;
 use std::fs;
 use std::net::TcpListener;
 use std::process::Command;

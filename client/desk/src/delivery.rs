@@ -170,7 +170,7 @@ fn judge(answer: Result<Outcome, client::Error>, may_have_reached: bool) -> Verd
         Err(_) if may_have_reached => Verdict::Unknown,
         Err(client::Error::Malformed { field, problem }) => Verdict::Final(Box::new(pb::Result {
             field,
-            problem,
+            problem: problem.into(),
             ..results::refusal(Reason::InvalidArgument)
         })),
         Err(client::Error::Rejected { reason: Some(reason), .. }) => {
@@ -232,14 +232,10 @@ mod tests {
 
     #[test]
     fn only_the_ledger_can_end_an_unknown_outcome() {
-        let not_sent = || Err(client::Error::NotSent { cause: String::new() });
+        let not_sent = || Err(client::Error::NotSent { cause: "".into() });
         let forbidden = || {
             let reason = Some(Reason::CallerNotYours);
-            Err(client::Error::Rejected {
-                code: tonic::Code::PermissionDenied,
-                reason,
-                message: String::new(),
-            })
+            Err(client::Error::Rejected { code: tonic::Code::PermissionDenied, reason, message: "".into() })
         };
         let refused = |reason| Ok(Outcome::Refused(refusal(reason)));
         assert_eq!(judge(not_sent(), false), Verdict::NotSent);

@@ -4,10 +4,10 @@ use crate::catalogue::field_name;
 use crate::results::reason_text;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use program::i18n::relayed::FIELD_ERROR_TEXTS;
-use program::i18n::{in_chinese, in_english};
+use program::i18n::{in_chinese, in_english, translate};
 use program::mask::replace_secrets;
 use program::tr;
+use proto::Text;
 use serde_json::{Value, json};
 use std::ops::RangeInclusive;
 use tonic::Code;
@@ -47,7 +47,7 @@ impl Error {
 
     /// The error for a field of a transaction. `path` begins with the transaction type, which the answer
     /// leaves out.
-    pub fn malformed(path: &str, problem: &str) -> Error {
+    pub fn malformed(path: &str, problem: &Text) -> Error {
         let field = path.split_once('.').map_or(path, |(_, inside)| inside);
         let name = field.rsplit('.').next().unwrap_or_default();
         Error::bad_request("MALFORMED", || describe_field_problem(name, problem)).at(field)
@@ -96,7 +96,7 @@ impl Error {
 }
 
 /// Says what is wrong with a field. For amounts, days and case numbers, it shows the expected format.
-fn describe_field_problem(name: &str, problem: &str) -> String {
+fn describe_field_problem(name: &str, problem: &Text) -> String {
     if problem.starts_with("is not an amount") {
         tr!("write the amount in yuan with two decimals, such as 98.60")
     } else if problem.starts_with("is not a day") {
@@ -104,7 +104,7 @@ fn describe_field_problem(name: &str, problem: &str) -> String {
     } else if problem.starts_with("is not a case number") {
         tr!("write the case number with 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号")
     } else {
-        tr!("{name} {problem}", field_name(name), FIELD_ERROR_TEXTS.translate(problem))
+        tr!("{name} {problem}", field_name(name), translate(problem))
     }
 }
 
@@ -125,7 +125,7 @@ impl From<client::Error> for Error {
                     Code::FailedPrecondition => StatusCode::CONFLICT,
                     _ => StatusCode::BAD_GATEWAY,
                 };
-                Error::new(status, reason.as_str_name(), || message.clone())
+                Error::new(status, reason.as_str_name(), || message.to_string())
                     .with("reason_text", reason_text(*reason))
             }
             _ => {

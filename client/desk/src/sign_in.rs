@@ -11,6 +11,7 @@ use crate::staff::Clerk;
 use crate::store::Revocations;
 use axum::http::{HeaderMap, StatusCode};
 use program::CliError;
+use program::i18n::translate;
 use program::tls::{ClientAuthority, Identity, ServerCertificate};
 use program::tr;
 use rustls::pki_types::CertificateDer;
@@ -50,7 +51,8 @@ pub enum SignInFailure {
 impl Credentials {
     pub fn read(settings: &Settings) -> Result<Credentials, CliError> {
         let read = |files: &AuthorityFiles| {
-            ClientAuthority::read(&files.ca_file, files.crl_file.as_deref()).map_err(invalid)
+            ClientAuthority::read(&files.ca_file, files.crl_file.as_deref())
+                .map_err(|why| invalid(translate(&why)))
         };
         let personal = settings.certificates.as_ref().map(read).transpose()?;
         let proxy = match &settings.proxy {
@@ -59,7 +61,8 @@ impl Credentials {
         };
         let identity = Identity { cert_file: &settings.tls_cert_file, key_file: &settings.tls_key_file };
         let authorities: Vec<_> = personal.iter().chain(proxy.iter().map(|proxy| &proxy.authority)).collect();
-        let certificate = ServerCertificate::read(identity, &authorities).map_err(invalid)?;
+        let certificate =
+            ServerCertificate::read(identity, &authorities).map_err(|why| invalid(translate(&why)))?;
         let revoked =
             Revocations::of(authorities.iter().flat_map(|authority| authority.lists.clone()).collect());
         Ok(Credentials { certificate, personal, proxy, revoked, staff: settings.staff.clone() })

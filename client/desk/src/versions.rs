@@ -64,7 +64,7 @@ impl Setting {
     /// The nodes do not answer, or refuse the reader.
     pub async fn read(&self, client: &Client) -> Result<Vec<Value>, Error> {
         let response = client.get_json(&self.path).await?;
-        let unreadable = || Error::NoAnswer { cause: format!("{}: {}", self.path, response.status()) };
+        let unreadable = || Error::NoAnswer { cause: format!("{}: {}", self.path, response.status()).into() };
         let answer = match response.status() {
             StatusCode::OK => serde_json::from_slice(response.body()).map_err(|_| unreadable())?,
             StatusCode::NOT_FOUND => Value::Null,

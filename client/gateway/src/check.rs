@@ -11,6 +11,7 @@ use crate::monitor::Monitor;
 use crate::settings::Settings;
 use crate::upstream::{Handshake, Upstream};
 use client::{Client, KeyStatus, Reason};
+use program::i18n::translate;
 use program::tr;
 use program::{CliError, Exit};
 use std::collections::BTreeMap;
@@ -50,7 +51,8 @@ impl Gateway {
                 ));
             }
             Handshake::Fails(why) => {
-                let error = CliError::new(Exit::Differs, tr!("TLS with the platform fails")).because(why);
+                let error =
+                    CliError::new(Exit::Differs, tr!("TLS with the platform fails")).because(translate(&why));
                 return Err(error
                     .next(tr!("the CA file is upstream_ca_file; see \"TLS\" in docs/gateway-operation.md")));
             }

@@ -120,7 +120,7 @@ mod tests {
     #[test]
     fn an_older_node_has_two_ways_not_to_know_a_query() {
         let is_unknown =
-            |code, reason| is_unsupported_query(&Error::Rejected { code, reason, message: String::new() });
+            |code, reason| is_unsupported_query(&Error::Rejected { code, reason, message: "".into() });
         assert!(is_unknown(Code::Unimplemented, None));
         assert!(is_unknown(Code::PermissionDenied, Some(Reason::MethodNotYours)));
         assert!(!is_unknown(Code::PermissionDenied, Some(Reason::CallerNotYours)));

@@ -57,7 +57,7 @@ impl Credentials {
             pair.map(|(cert_file, key_file)| ServerCertificate::read(Identity { cert_file, key_file }, &[]));
         let upstream =
             settings.upstream_ca_file.as_deref().map(|file| program::tls::client_config(file, None));
-        let unusable = |why: program::i18n::Text| crate::settings::invalid(why.to_string());
+        let unusable = |why| crate::settings::invalid(program::i18n::translate(&why));
         Ok(Credentials {
             members: ListedInstitutions::read(settings)?,
             certificate: certificate.transpose().map_err(unusable)?,

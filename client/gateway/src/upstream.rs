@@ -12,9 +12,9 @@ use bytes::Bytes;
 use http_body_util::Full;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use program::i18n::Text;
 use program::monitor::PROBE_TIMEOUT;
 use program::tls::Connector;
+use proto::Text;
 use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
@@ -72,7 +72,7 @@ fn is_proxy_error(status: StatusCode) -> bool {
 /// An error for the log: a failure of TLS with its cure, and any other with its causes.
 fn with_causes(error: &(dyn Error + 'static)) -> String {
     if let Some(explanation) = program::tls::explain(error) {
-        return explanation.english().to_owned();
+        return explanation.into();
     }
     let causes = std::iter::successors(Some(error), |&error| error.source());
     causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")

@@ -2,8 +2,7 @@
 //!
 //! An error tells the user which step failed, the reason, and one command to try next.
 
-use crate::i18n::relayed::{CONNECTION, FIELD_ERROR_TEXTS, STATUS, fixed};
-use crate::i18n::{hint, is_chinese};
+use crate::i18n::{fixed, hint, translate};
 use crate::tr;
 use proto::v1::Reason;
 use std::fmt;
@@ -143,49 +142,15 @@ impl From<client::Error> for CliError {
             client::Error::Rejected { reason: Some(reason), .. } => hint(*reason),
             _ => "gongji status",
         };
-        CliError::new(exit, describe_client_error(&error)).next(next)
+        CliError::new(exit, translate(&error.text())).next(next)
     }
-}
-
-/// An error of the SDK in the language of the user.
-pub fn describe_client_error(error: &client::Error) -> String {
-    translate_client_error(error).unwrap_or_else(|| error.to_string())
-}
-
-/// An error of the SDK in Chinese. Returns none if a part of it would stay in English.
-fn translate_client_error(error: &client::Error) -> Option<String> {
-    if !is_chinese() {
-        return None;
-    }
-    Some(match error {
-        client::Error::Malformed { field, problem } => {
-            format!("{field} {}", FIELD_ERROR_TEXTS.within(problem)?)
-        }
-        client::Error::Absent { message } | client::Error::Rejected { message, .. } => {
-            STATUS.within(message)?
-        }
-        client::Error::NotSent { cause } => tr!("not sent: {cause}", STATUS.within(cause)?),
-        client::Error::NoAnswer { cause } => tr!("no answer in time: {cause}", STATUS.within(cause)?),
-        client::Error::Compacted { wanted, oldest } => tr!(
-            "the node no longer has index {wanted}; the oldest index that can be watched is {oldest}",
-            wanted,
-            oldest
-        ),
-        client::Error::Certificates { folder, problem } => {
-            let problem = CONNECTION.within(problem)?;
-            tr!("the certificates in {} cannot be used: {problem}", folder.display(), problem)
-        }
-        client::Error::Address { address, cause } => {
-            tr!("the address {address:?} cannot be used: {cause}", address, STATUS.within(cause)?)
-        }
-        _ => return None,
-    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::i18n::in_chinese;
+    use proto::text;
 
     #[test]
     fn an_error_says_what_why_and_what_next() {
@@ -202,16 +167,13 @@ mod tests {
 
     #[test]
     fn an_error_of_the_sdk_is_translated_with_its_values_as_they_are() {
-        let certificates = |problem: &str| client::Error::Certificates {
-            folder: "it is empty: no leader".into(),
-            problem: problem.into(),
-        };
-        let known = certificates("a.crt: it holds no certificate");
+        let unusable = |cause| client::Error::Address { address: "it is empty".into(), cause };
+        let known = unusable(text!("{}: {}", "a.crt", text!("it holds no certificate")));
         assert_eq!(
-            in_chinese(|| describe_client_error(&known)),
-            "it is empty: no leader 中的证书无法使用：a.crt：其中没有证书"
+            in_chinese(|| CliError::from(known).what),
+            "地址 \"it is empty\" 无法使用：a.crt：其中没有证书"
         );
-        let unknown = certificates("something new went wrong");
-        assert_eq!(in_chinese(|| describe_client_error(&unknown)), unknown.to_string());
+        let unknown = unusable("something new went wrong".into());
+        assert_eq!(in_chinese(|| CliError::from(unknown.clone()).what), unknown.to_string());
     }
 }

@@ -1,7 +1,8 @@
 //! Parses the command line, and shows its help and its usage errors in the language of the user. clap writes
 //! only English.
 
-use crate::i18n::relayed::CLAP_TEXTS;
+mod clap_lines;
+
 use crate::i18n::{chinese, is_chinese};
 use crate::tr;
 use crate::{CliError, log, removed};
@@ -149,7 +150,7 @@ pub fn translate_page(page: &str, width: usize) -> String {
 
 fn translate_line(line: &str, width: usize) -> String {
     let (margin, text) = line.split_at(line.len() - line.trim_start().len());
-    let line = format!("{margin}{}", CLAP_TEXTS.translate(text));
+    let line = format!("{margin}{}", clap_lines::translate(text).as_deref().unwrap_or(text));
     let indent = " ".repeat(description_column(&line));
     let options = Options::new(width)
         .subsequent_indent(&indent)
@@ -191,6 +192,13 @@ mod tests {
         assert_eq!(lines[0], "选项：");
         assert!(lines.len() > 2 && lines.iter().all(|line| display_width(line) <= 60), "{page}");
         assert!(lines[2].starts_with(&" ".repeat(26)) && !lines[2].contains("  ，"), "{page}");
+    }
+
+    #[test]
+    fn the_values_in_an_error_of_clap_stay_as_they_are() {
+        let line = "error: unexpected argument 'it is empty' found";
+        assert_eq!(in_chinese(|| translate_page(line, 80)), "错误：没有 it is empty 这个参数");
+        assert_eq!(translate_page(line, 80), line);
     }
 
     #[test]

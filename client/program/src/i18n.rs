@@ -1,18 +1,19 @@
 //! Translates the texts that people read: they are in English, or in Chinese from one catalogue.
 //!
 //! English texts stand in the source, in [`tr!`]. The catalogue `zh.toml` has the Chinese for each of them,
-//! for the help, and for the texts of libraries. [`relayed`] translates texts that arrive already formatted.
-//! Logs, JSON, and everything else that programs read stay in English. A text that goes to both people and
-//! the log is a [`Text`].
+//! for the help, and for the texts of libraries. Logs, JSON, and everything else that programs read stay in
+//! English. A text that is also logged, or that comes from a node or the SDK, is a [`Text`], which
+//! [`translate`] turns into the language of the user.
 
-use proto::v1::Reason;
+use proto::Text;
+use proto::template::{fill, placeholders};
+use proto::v1::{self, Reason};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::env;
-use std::fmt::{self, Display};
+use std::fmt::Display;
 use std::sync::{LazyLock, OnceLock};
 
-pub mod relayed;
 #[cfg(test)]
 mod tests;
 
@@ -22,12 +23,6 @@ mod tests;
 macro_rules! tr {
     // The block ends the borrows, so that a future with a text can be sent to another thread.
     ($template:literal $(, $value:expr)* $(,)?) => {{ $crate::i18n::format_template($template, &[$(&$value),*]) }};
-}
-
-/// Formats a template like [`tr!`], and returns a [`Text`], which also has the English for the log.
-#[macro_export]
-macro_rules! text {
-    ($($arguments:tt)*) => { $crate::i18n::Text::new(|| $crate::tr!($($arguments)*)) };
 }
 
 /// The English texts with their Chinese, by the part of the program that uses them.
@@ -112,88 +107,50 @@ fn in_language<T>(language: Language, function: impl FnOnce() -> T) -> T {
     result
 }
 
-/// A text kept in both English and the user's language, because it may go to the log or to a person, as with
-/// an error that may be retried. It is displayed in the user's language.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Text {
-    english: Box<str>,
-    translated: Box<str>,
-}
-
-impl Text {
-    /// Formats a text twice: in English, and in the language of the user.
-    pub fn new(format: impl Fn() -> String) -> Text {
-        Text { english: in_english(&format).into(), translated: format().into() }
-    }
-
-    /// The text for the log.
-    pub fn english(&self) -> &str {
-        &self.english
-    }
-}
-
-/// Takes a text that is the same in both languages, such as a command.
-impl<T: Into<String>> From<T> for Text {
-    fn from(text: T) -> Text {
-        let english = text.into().into_boxed_str();
-        Text { translated: english.clone(), english }
-    }
-}
-
-impl Display for Text {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if is_chinese() { &self.translated } else { &self.english })
-    }
-}
-
 /// Formats a template in the language of the user. See [`tr!`].
 pub fn format_template(english: &str, values: &[&dyn Display]) -> String {
-    let values = placeholders(english).zip(values).map(|(placeholder, value)| {
-        let text = match placeholder.format {
-            "?" => format!("{:?}", value.to_string()),
-            ".1" => format!("{value:.1}"),
-            _ => value.to_string(),
-        };
-        (placeholder.name, text)
-    });
-    fill_placeholders(chinese(english).unwrap_or(english), values.collect())
+    let values = placeholders(english).zip(values).map(|(placeholder, value)| placeholder.display(*value));
+    fill(chinese(english).unwrap_or(english), english, values)
 }
 
-/// A pair of braces in a template: `{name:format}`. Both parts may be empty.
-#[derive(Clone, Copy, Debug)]
-pub struct Placeholder<'a> {
-    pub name: &'a str,
-    /// The part after the colon. In the Chinese of a [`relayed`] text, it names the source of the value.
-    pub format: &'a str,
+/// A text in the language of the user. It stays in English as a whole if the catalogue lacks a part of it,
+/// unless the Chinese allows an English value there: `{:mixed}`.
+pub fn translate(text: &Text) -> String {
+    chinese_text(text.as_proto()).unwrap_or_else(|| text.to_string())
 }
 
-/// The placeholders of a template, in their order.
-pub fn placeholders(template: &str) -> impl Iterator<Item = Placeholder<'_>> {
-    template.split(['{', '}']).skip(1).step_by(2).map(|inside| {
-        let (name, format) = inside.split_once(':').unwrap_or((inside, ""));
-        Placeholder { name, format }
-    })
-}
-
-/// The texts around the placeholders of a template.
-pub fn literals(template: &str) -> impl Iterator<Item = &str> {
-    template.split(['{', '}']).step_by(2)
-}
-
-/// Replaces each placeholder by the first unused value with its name.
-fn fill_placeholders(template: &str, mut values: Vec<(&str, String)>) -> String {
-    let mut filled = String::new();
-    let mut placeholders = placeholders(template);
-    for literal in literals(template) {
-        filled += literal;
-        if let Some(placeholder) = placeholders.next()
-            && let Some(index) = values.iter().position(|(name, _)| *name == placeholder.name)
-        {
-            let (_, value) = values.remove(index);
-            filled += &value;
-        }
+/// None if the text, or a part of it, would stay in English.
+fn chinese_text(text: &v1::Text) -> Option<String> {
+    if text.verbatim {
+        return Some(text.english.clone());
     }
-    filled
+    if text.template.is_empty() {
+        let translation = fixed(&text.english);
+        return (!is_english(translation)).then(|| translation.to_owned());
+    }
+    let translation = chinese(&text.template)?;
+    let may_mix = placeholders(translation).any(|placeholder| placeholder.format == "mixed");
+    let translate_value =
+        |value: &v1::Text| chinese_text(value).or_else(|| may_mix.then(|| value.english.clone()));
+    let values: Vec<String> = text.values.iter().map(translate_value).collect::<Option<_>>()?;
+    Some(fill(translation, &text.template, values))
+}
+
+/// Translates a text without values, such as an error of the operating system.
+pub fn fixed(text: &str) -> &str {
+    // A single word may be a name that somebody has chosen.
+    if !text.contains([' ', ':']) {
+        return text;
+    }
+    chinese(text).unwrap_or(text)
+}
+
+/// True for a text with two English words in a row, and without Chinese.
+pub fn is_english(text: &str) -> bool {
+    let is_word = |word: &&str| word.len() > 1 && word.bytes().all(|byte| byte.is_ascii_lowercase());
+    let words: Vec<&str> = text.split(' ').collect();
+    let has_chinese = text.contains(|character| character >= '\u{3000}');
+    !has_chinese && words.windows(2).any(|pair| pair.iter().all(is_word))
 }
 
 /// The explanation of a reason. Its Chinese is in the protos.

@@ -34,5 +34,5 @@ pub mod text;
 pub mod tls;
 
 pub use disk::{ALLOW_IN_MEMORY_ENV_VAR, is_in_memory, require_own_disk};
-pub use error::{CliError, Exit, describe_client_error, exit_of};
+pub use error::{CliError, Exit, exit_of};
 pub use owner::require_owner;

@@ -110,8 +110,7 @@ pub fn invalid_value(name: &str, value: impl Display, what: impl Display) -> Cli
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::i18n::in_chinese;
-    use crate::i18n::relayed::is_english;
+    use crate::i18n::{in_chinese, is_english};
     use crate::log::LogFormat;
     use serde::Deserialize;
     use std::collections::BTreeMap;

@@ -7,6 +7,7 @@ use crate::metadata::Metadata;
 use crate::trust::{Keyring, Name, Purpose};
 use proto::v1 as pb;
 use proto::v1::consistency::Level;
+use proto::{Text, text};
 use std::sync::Arc;
 use std::time::Duration;
 use tonic::transport::Channel;
@@ -149,7 +150,11 @@ impl Client {
             Err(ConnectError { slot, cause }) => {
                 let address = &self.nodes.addresses[slot];
                 Err(Error::NotSent {
-                    cause: format!("none of the addresses answers; the last error, from {address}: {cause}"),
+                    cause: text!(
+                        "none of the addresses answers; the last error, from {address}: {cause}",
+                        address,
+                        Text::from(cause)
+                    ),
                 })
             }
         }

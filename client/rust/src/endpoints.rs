@@ -262,7 +262,7 @@ fn is_loopback(host: &str) -> bool {
 
 /// The settings of a connection to a node. The [`NodeConnector`] adds TLS.
 pub(crate) fn endpoint_of(address: &str) -> Result<Endpoint, Error> {
-    let unusable = |cause: String| Error::Address { address: address.to_owned(), cause };
+    let unusable = |cause: String| Error::Address { address: address.to_owned(), cause: cause.into() };
     let authority =
         address.trim_start_matches("http://").trim_start_matches("https://").trim_end_matches('/');
     if authority.contains("://") {

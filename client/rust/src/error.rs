@@ -2,36 +2,34 @@
 
 use proto::status::{self, never_connected};
 use proto::v1::Reason;
+use proto::{Text, text};
 use tonic::{Code, Status};
 
 /// The reason why a call has no outcome.
 #[derive(Clone, Debug, thiserror::Error)]
+#[error("{}", self.text())]
 #[non_exhaustive]
 pub enum Error {
     /// The request is malformed and never entered the log. Correct the field, because sending it
     /// again cannot succeed.
-    #[error("{field} {problem}")]
     Malformed {
         /// The name of the field: "settle.amount".
         field: String,
         /// The problem, as the end of a sentence that begins with the field.
-        problem: String,
+        problem: Text,
     },
     /// No server could be reached before the deadline. The request was certainly not done, and may
     /// be sent again.
-    #[error("not sent: {cause}")]
     NotSent {
         /// The error of the last attempt.
-        cause: String,
+        cause: Text,
     },
     /// The record does not exist, at the index of the answer.
-    #[error("{message}")]
     Absent {
         /// The server's explanation.
-        message: String,
+        message: Text,
     },
     /// The server no longer keeps the log from the wanted index on.
-    #[error("the node no longer has index {wanted}; the oldest index that can be watched is {oldest}")]
     Compacted {
         /// The index that was wanted.
         wanted: u64,
@@ -39,40 +37,57 @@ pub enum Error {
         oldest: u64,
     },
     /// A query was not answered before the deadline.
-    #[error("no answer in time: {cause}")]
     NoAnswer {
         /// The error of the last attempt.
-        cause: String,
+        cause: Text,
     },
     /// The server refused the request, and would refuse it again.
-    #[error("{message}")]
     Rejected {
         /// The gRPC code.
         code: Code,
         /// The reason in the catalogue, if the server gave one.
         reason: Option<Reason>,
         /// The server's explanation.
-        message: String,
+        message: Text,
     },
     /// A folder of certificates cannot be used.
-    #[error("the certificates in {} cannot be used: {problem}", folder.display())]
     Certificates {
         /// The folder.
         folder: std::path::PathBuf,
         /// The file that is missing or wrong.
-        problem: String,
+        problem: Text,
     },
     /// An address cannot be used.
-    #[error("the address {address:?} cannot be used: {cause}")]
     Address {
         /// The address.
         address: String,
         /// The problem with it.
-        cause: String,
+        cause: Text,
     },
 }
 
 impl Error {
+    /// The description of the error, with its template.
+    pub fn text(&self) -> Text {
+        match self {
+            Error::Malformed { field, problem } => text!("{field} {problem}", field, problem),
+            Error::NotSent { cause } => text!("not sent: {cause}", cause),
+            Error::Absent { message } | Error::Rejected { message, .. } => message.clone(),
+            Error::Compacted { wanted, oldest } => text!(
+                "the node no longer has index {wanted}; the oldest index that can be watched is {oldest}",
+                wanted,
+                oldest
+            ),
+            Error::NoAnswer { cause } => text!("no answer in time: {cause}", cause),
+            Error::Certificates { folder, problem } => {
+                text!("the certificates in {} cannot be used: {problem}", folder.display(), problem)
+            }
+            Error::Address { address, cause } => {
+                text!("the address {address:?} cannot be used: {cause}", address, cause)
+            }
+        }
+    }
+
     /// Converts a status that another attempt would get again.
     pub(crate) fn of(status: &Status) -> Error {
         if let Some((field, problem)) = status::field_of(status) {
@@ -82,11 +97,11 @@ impl Error {
             return Error::Malformed { field, problem };
         }
         match status.code() {
-            Code::NotFound => Error::Absent { message: status.message().to_owned() },
+            Code::NotFound => Error::Absent { message: status::message_of(status) },
             code => Error::Rejected {
                 code,
                 reason: status::reason_of(status),
-                message: status.message().to_owned(),
+                message: status::message_of(status),
             },
         }
     }

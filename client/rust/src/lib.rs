@@ -89,6 +89,7 @@ pub use error::Error;
 pub use feed::{Feed, FeedPage};
 pub use outcome::{NotDone, Outcome, Raise, Refused, Success};
 pub use person_key::KeyStatus;
+pub use proto::Text;
 pub use proto::catalogue::{ReasonText, text as explain};
 /// The messages of the API, for methods that this SDK does not wrap.
 pub use proto::v1;

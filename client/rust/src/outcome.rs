@@ -2,6 +2,7 @@
 
 use crate::error::Error;
 use crate::request::RequestId;
+use proto::Text;
 use proto::catalogue::{self, ReasonText};
 use proto::v1::event::Kind;
 use proto::v1::{self as pb, Reason};
@@ -359,7 +360,8 @@ pub(crate) fn from_proto(request: RequestId, result: pb::Result) -> Option<ItemR
             ItemResult::Final(Outcome::Refused(refused))
         }
         pb::Outcome::Malformed => {
-            ItemResult::Malformed(Error::Malformed { field: result.field, problem: result.problem })
+            let problem = Text::received(result.problem, result.problem_text);
+            ItemResult::Malformed(Error::Malformed { field: result.field, problem })
         }
         pb::Outcome::Unknown => {
             let retry_after =

@@ -68,7 +68,7 @@ impl<T> Read<Option<T>> {
             "payment" => "no such settlement".to_owned(),
             name => format!("no such {name}"),
         };
-        let value = self.value.ok_or(Error::Absent { message })?;
+        let value = self.value.ok_or(Error::Absent { message: message.into() })?;
         Ok(Read { value, index: self.index, age: self.age, node: self.node })
     }
 }
@@ -329,8 +329,9 @@ impl Client {
     /// [`Call::forecast`](crate::Call::forecast).
     pub async fn forecast(&self, prepared: &Prepared) -> Result<Read<Outcome>, Error> {
         prepared.check_size()?;
-        let transaction = prost::Message::decode(prepared.bytes.clone())
-            .map_err(|error| Error::Malformed { field: "transaction".into(), problem: error.to_string() })?;
+        let transaction = prost::Message::decode(prepared.bytes.clone()).map_err(|error| {
+            Error::Malformed { field: "transaction".into(), problem: error.to_string().into() }
+        })?;
         let request =
             pb::ForecastRequest { transaction: Some(transaction), consistency: self.consistency.into() };
         let deadline = Instant::now() + self.settings.deadline;

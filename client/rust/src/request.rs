@@ -87,7 +87,7 @@ impl Prepared {
             ..=TRANSACTION_BYTES_MAX => Ok(()),
             bytes => Err(Error::Malformed {
                 field: "transaction".into(),
-                problem: format!("has {bytes} bytes, at most {TRANSACTION_BYTES_MAX}"),
+                problem: format!("has {bytes} bytes, at most {TRANSACTION_BYTES_MAX}").into(),
             }),
         }
     }

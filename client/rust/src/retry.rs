@@ -7,6 +7,7 @@ use crate::connect::Client;
 use crate::connector::ConnectionSnapshot;
 use crate::error::{Error, classify};
 use crate::unary::{unary, with_timeout};
+use proto::Text;
 use proto::status;
 use proto::v1::Reason;
 use std::collections::BTreeSet;
@@ -88,8 +89,8 @@ impl RetryError {
 }
 
 /// A status in one line.
-pub(crate) fn describe(status: &Status) -> String {
-    format!("{:?}: {}", status.code(), status.message())
+pub(crate) fn describe(status: &Status) -> Text {
+    format!("{:?}: {}", status.code(), status.message()).into()
 }
 
 impl Client {

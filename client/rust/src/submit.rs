@@ -9,6 +9,7 @@ use crate::request::{Prepared, RequestId, TRANSACTION_BYTES_MAX};
 use crate::retry::{Backoff, RetryError, describe};
 use crate::unary::{unary, with_timeout};
 use bytes::Bytes;
+use proto::Text;
 use proto::counted::SHORT_MAX;
 use proto::encoded::{EncodedBatch, EncodedResults};
 use proto::v1::{self as pb, Reason};
@@ -80,11 +81,11 @@ impl Client {
         let mut was_overloaded = false;
 
         // The loop ends with the reason why some transactions are still undecided.
-        let cause = loop {
+        let cause: Text = loop {
             let undecided = (0..batch.len()).filter(|position| results[*position].is_none());
             let pending = fill_message(batch, undecided);
             if pending.is_empty() {
-                break String::new();
+                break "".into();
             }
 
             // A long message waits for capacity in the window.
@@ -93,7 +94,7 @@ impl Client {
             if is_bulk {
                 let acquire = self.endpoints.window.acquire(pending.len(), was_overloaded);
                 let Ok(acquired) = timeout_at(deadline, acquire).await else {
-                    break "too many transactions were waiting".to_owned();
+                    break "too many transactions were waiting".into();
                 };
                 permit = Some(acquired);
             }
@@ -145,7 +146,7 @@ impl Client {
             was_overloaded |= retry_after.is_some();
             let delay = backoff.next_delay_at_least(retry_after);
             if Instant::now() + delay >= deadline {
-                break "no decision in time".to_owned();
+                break "no decision in time".into();
             }
             sleep(delay).await;
         };

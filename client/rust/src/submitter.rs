@@ -12,6 +12,7 @@ use crate::outcome::{self, ItemResult, Outcome};
 use crate::request::{Prepared, TRANSACTION_BYTES_MAX};
 use crate::retry::{Backoff, describe};
 use crate::unary::MAX_RESPONSE_BYTES;
+use proto::Text;
 use proto::encoded::{EncodedStreamBatch, EncodedStreamResults};
 use proto::v1::Reason;
 use proto::{catalogue, status};
@@ -88,7 +89,7 @@ impl Client {
             backoff: Backoff::new(),
             failures: 0,
             unresponsive_count: 0,
-            last_error: "no attempt was made".to_owned(),
+            last_error: "no attempt was made".into(),
         };
         tokio::spawn(driver.run());
         Submitter { queue, deadline: self.settings.deadline }
@@ -132,11 +133,11 @@ impl Job {
     }
 
     /// Completes a job whose deadline has passed.
-    fn expire(self, last_error: &str) {
+    fn expire(self, last_error: &Text) {
         let result = if self.may_have_reached {
             Ok(Outcome::Unknown(self.prepared.request))
         } else {
-            Err(Error::NotSent { cause: last_error.to_owned() })
+            Err(Error::NotSent { cause: last_error.clone() })
         };
         self.complete(result);
     }
@@ -172,7 +173,7 @@ struct Driver {
     /// The number of those whose node was unresponsive.
     unresponsive_count: u32,
     /// A description of the last failure.
-    last_error: String,
+    last_error: Text,
 }
 
 impl Driver {
@@ -326,7 +327,7 @@ impl Driver {
                     } else if delay.is_none() {
                         reason_to_leave = Some(reason);
                     }
-                    catalogue::text(reason).en.clone_into(&mut self.last_error);
+                    self.last_error = catalogue::text(reason).en.into();
                     job.may_have_reached |= may_be_decided(reason);
                     self.waiting.push_back(job);
                     has_undecided = true;

@@ -362,7 +362,7 @@ impl MonthReader {
         Err(BuildError::Node(client::Error::Rejected {
             code: if is_denied { Code::PermissionDenied } else { Code::Unknown },
             reason: body["error"]["reason"].as_str().and_then(Reason::from_str_name),
-            message: body["error"]["message"].as_str().unwrap_or_default().to_owned(),
+            message: body["error"]["message"].as_str().unwrap_or_default().into(),
         }))
     }
 

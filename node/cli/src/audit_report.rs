@@ -5,7 +5,7 @@ use crate::show;
 use client::trust::Purpose;
 use comfy_table::Cell;
 use indicatif::ProgressBar;
-use program::i18n::relayed::fixed;
+use program::i18n::fixed;
 use program::{CliError, Exit};
 use proto::v1;
 use proto::v1::audit_response::Kind;

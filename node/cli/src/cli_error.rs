@@ -3,14 +3,14 @@
 
 pub use crate::fault::{OfflineError, from_fault};
 pub use node::wire::json::nearest;
-pub use program::{CliError, Exit, describe_client_error, exit_of};
+pub use program::{CliError, Exit, exit_of};
 
 use node::trust::issue::IssueError;
-use program::i18n::relayed::CERT_ISSUING_TEXTS;
+use program::i18n::translate;
 
 /// The error for a certificate that cannot be requested, issued or revoked.
 pub fn from_issue_error(error: IssueError) -> CliError {
-    CliError::new(Exit::InputOutput, CERT_ISSUING_TEXTS.translate(&error.to_string()))
+    CliError::new(Exit::InputOutput, translate(&error.0))
 }
 
 /// The error for a cluster of `gongji demo` or `gongji bench`.

@@ -1,15 +1,16 @@
 //! Connects to a node. If that fails, the error names the step that failed.
 
-use crate::fault::next_step;
 use crate::show;
 use client::trust::{NodeConnector, Purpose};
 use client::{Client, Keyring};
 use node::host::cause;
-use program::i18n::relayed::{CONNECTION, FIELD_ERROR_TEXTS, STATUS};
-use program::{CliError, Exit, describe_client_error, exit_of};
+use program::i18n::translate;
+use program::{CliError, Exit, exit_of};
+use proto::Text;
 use proto::v1::cluster_client::ClusterClient;
 use proto::v1::query_client::QueryClient;
 use proto::v1::{self, Reason};
+use std::error::Error;
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -64,14 +65,14 @@ impl Nodes {
             Some(keyring) => Client::connect_lazy_with(&keyring, &self.addresses),
             None => Client::connect_lazy(&self.addresses),
         };
-        client.map_err(|error| CliError::usage(describe_client_error(&error)).next("--addr 127.0.0.1:7701"))
+        client.map_err(|error| CliError::usage(translate(&error.text())).next("--addr 127.0.0.1:7701"))
     }
 }
 
 /// The error for an unusable certificate folder. Its hint depends on the cause, and suggests a new key only
 /// as a last resort.
 pub fn certificates_error(error: &client::Error) -> CliError {
-    let unusable = CliError::new(Exit::NotAllowed, describe_client_error(error));
+    let unusable = CliError::new(Exit::NotAllowed, translate(&error.text()));
     let client::Error::Certificates { folder, problem: cause } = error else { return unusable };
     let place = folder.display();
     unusable.next(match cause.as_str() {
@@ -108,8 +109,8 @@ fn check_own_certificate(keyring: &Keyring, purpose: &Purpose) -> Result<(), Cli
     };
     let file = keyring.folder().join(&pair.file);
     let message = tr!("nodes refuse the certificate {}.crt", file.display());
-    let why = CONNECTION.translate(&refused.to_string());
-    let error = CliError::new(Exit::NotAllowed, message).because(why).next(next_step(cause, &file));
+    let why = translate(refused.text());
+    let error = CliError::new(Exit::NotAllowed, message).because(why).next(translate(&cause.hint_for(&file)));
     Err(CliError { exit: cause.exit_code, ..error })
 }
 
@@ -392,13 +393,13 @@ async fn check_health(address: &str, channel: &Channel) -> Result<(), CliError> 
     let response =
         tokio::time::timeout(CONNECT_STEP_TIMEOUT, health.check(HealthCheckRequest::default())).await;
     let cause = match response {
-        Err(_) => timed_out().to_string(),
+        Err(_) => timed_out(),
         // A node that is starting, or was removed from the cluster, says so.
         Ok(Err(status)) if proto::status::reason_of(&status).is_some() => {
             return Err(status_error(&status, address, "status"));
         }
         Ok(Err(status)) if !matches!(status.code(), Code::Unimplemented | Code::NotFound) => {
-            status.to_string()
+            io::Error::other(status.to_string())
         }
         Ok(_) => return Ok(()),
     };
@@ -409,10 +410,9 @@ async fn check_health(address: &str, channel: &Channel) -> Result<(), CliError> 
     Err(step_error(address, tr!("first answer"), &cause, next))
 }
 
-fn step_error(address: &str, step: String, cause: &dyn std::fmt::Display, next: String) -> CliError {
-    let cause = CONNECTION.translate(&cause.to_string());
+fn step_error(address: &str, step: String, cause: &(dyn Error + 'static), next: String) -> CliError {
     CliError::new(Exit::Unreachable, tr!("cannot reach {address} ({step})", address, step))
-        .because(cause)
+        .because(translate(&Text::of(cause)))
         .next(next)
 }
 
@@ -448,9 +448,9 @@ pub fn status_error(status: &Status, address: &str, step: &str) -> CliError {
     };
     let mut error = CliError::new(exit, message).next(next);
     if let Some((field, problem)) = proto::status::field_of(status)
-        && !status.message().contains(&problem)
+        && !status.message().contains(problem.as_str())
     {
-        error = error.because(tr!("{field}: {}", field, FIELD_ERROR_TEXTS.translate(&problem)));
+        error = error.because(tr!("{field}: {}", field, translate(&problem)));
     }
     error
 }
@@ -462,21 +462,18 @@ fn status_message(status: &Status) -> String {
     if let Some((field, problem)) = proto::status::field_of(status)
         && message == format!("{field}: {problem}")
     {
-        return tr!(
-            "{field}: {}",
-            program::i18n::chinese(&field).unwrap_or(&field),
-            FIELD_ERROR_TEXTS.translate(&problem)
-        );
+        return tr!("{field}: {}", program::i18n::chinese(&field).unwrap_or(&field), translate(&problem));
     }
+    let translation = translate(&proto::status::message_of(status));
     match proto::status::reason_of(status) {
         _ if message.is_empty() => format!("{:?}", status.code()),
         Some(reason) if message == proto::catalogue::text(reason).en => {
             program::i18n::reason(reason).to_owned()
         }
-        Some(reason) if program::i18n::is_chinese() && STATUS.translate(message) == message => {
+        Some(reason) if program::i18n::is_chinese() && translation == message => {
             tr!("{}: {said}", program::i18n::reason(reason), message)
         }
-        _ => STATUS.translate(message),
+        _ => translation,
     }
 }
 

@@ -4,12 +4,11 @@
 use crate::cli;
 use crate::config::keys::KEYS;
 use clap::Command;
+use node::host::cause;
 use node::wire::json::POOL;
-use program::i18n::relayed::{
-    self, CONNECTION, FIELD_ERROR_TEXTS, NODE_FAULT_TEXTS, NODE_NOTE_TEXTS, STATUS,
-};
-use program::i18n::{PARTS, literals, placeholders};
+use program::i18n::{PARTS, chinese, in_chinese};
 use prost_reflect::{Kind, MessageDescriptor};
+use proto::template::{literals, placeholders};
 use proto::v1::Reason;
 use std::collections::BTreeSet;
 use std::fs;
@@ -20,7 +19,7 @@ const PRINTED_MESSAGE_TYPES: &str = "Person Balances Relation Payment Grant Inst
     Offer Application Booking Hold RefundRecord Case Period Fund Obligation ClearingLine ProvincePosition Result Decision ReconcileRow \
     FeedEvent Spendable AidPart Restore PersonKeys BillRecord BillRow RelationMoney";
 /// The sections of the catalogue whose texts do not appear verbatim in the workspace's sources.
-const EXTERNAL_CATALOGUE_PARTS: [&str; 6] = ["clap", "system", "time", "voters", "issue", "values"];
+const EXTERNAL_CATALOGUE_PARTS: [&str; 3] = ["clap", "system", "values"];
 /// Shell commands begin with these, and are not translated.
 const COMMAND_PREFIXES: &str = "gongji systemctl sudo openssl chronyc getent mkdir fuser chmod ping dmesg iostat df ls ss cp cat head ulimit";
 
@@ -120,7 +119,7 @@ fn call_arguments(call: &str) -> Vec<&str> {
 /// placeholders, in order.
 fn templates() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    for text in translated_sources() {
+    for text in sources_of_crates(|_| true) {
         let marks = text.match_indices("tr!(").chain(text.match_indices("text!("));
         let marks = marks.filter(|(offset, _)| !text[..*offset].ends_with(char::is_alphabetic));
         for call in marks.map(|(offset, mark)| &text[offset + mark.len()..]) {
@@ -188,7 +187,9 @@ fn fields() -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     let mut values = BTreeSet::new();
     while let Some(message) = open.pop() {
-        if !seen.insert(message.full_name().to_owned()) || !message.full_name().starts_with("gongji.") {
+        // A `Text` is translated, and never printed field by field.
+        let is_printed = message.full_name().starts_with("gongji.") && message.name() != "Text";
+        if !seen.insert(message.full_name().to_owned()) || !is_printed {
             continue;
         }
         for field in message.fields() {
@@ -217,6 +218,7 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
     wanted.extend(bridge_help());
     wanted.extend(KEYS.iter().map(|key| key.help.to_owned()));
     wanted.extend(headings());
+    wanted.extend(cause::ALL.iter().map(|cause| cause.hint.to_owned()).filter(|hint| hint.contains('{')));
     wanted.extend(fields());
     let missing: Vec<String> = wanted
         .iter()
@@ -229,21 +231,16 @@ fn every_text_has_its_chinese_and_the_catalogue_has_no_other() {
         missing.join("\n")
     );
 
-    // Texts of libraries are found in the source, too.
-    let libraries: BTreeSet<String> = sources_of_crates(|_| true)
-        .into_iter()
-        .flat_map(|text| {
-            let strings = text.match_indices('"').filter_map(|(offset, _)| leading_string(&text[offset..]));
-            strings
-                .flat_map(|text| text.split("; next: ").map(strip_placeholder_names).collect::<Vec<_>>())
-                .collect::<Vec<_>>()
-        })
-        .collect();
+    // A text without values may be any string in the source. One with values must be a template.
+    let sources = sources_of_crates(|_| true);
+    let strings = sources.iter().flat_map(|text| {
+        text.match_indices('"').filter_map(move |(offset, _)| leading_string(&text[offset..]))
+    });
+    let has_values = |text: &str| placeholders(text).any(|placeholder| placeholder.name != "…");
+    wanted.extend(strings.filter(|text| !has_values(text)));
     let ours = PARTS.iter().filter(|(part, _)| !EXTERNAL_CATALOGUE_PARTS.contains(&part.as_str()));
     let mut unused: Vec<String> = ours.flat_map(|(_, texts)| texts.keys().cloned()).collect();
-    unused.retain(|english| {
-        !wanted.contains(english) && !libraries.contains(&strip_placeholder_names(english))
-    });
+    unused.retain(|english| !wanted.contains(english));
     assert!(
         unused.is_empty(),
         "client/program/src/i18n/zh.toml has texts that nobody uses:\n{}",
@@ -263,7 +260,7 @@ fn is_chinese(letter: char) -> bool {
 
 /// True for English words that are no command.
 fn is_english(text: &str) -> bool {
-    relayed::is_english(text)
+    program::i18n::is_english(text)
         && !COMMAND_PREFIXES.split(' ').any(|program| text.trim().split(' ').next() == Some(program))
 }
 
@@ -279,24 +276,10 @@ fn no_english_stands_inside_a_chinese_sentence() {
         has_english_in_chinese("第 2 行 of the file") && !has_english_in_chinese("运行 gongji cert show")
     );
     let catalogue = PARTS.iter().filter(|(part, _)| *part != "api").flat_map(|(_, texts)| texts.values());
-    let mut mixed: Vec<String> = catalogue
+    let mixed: Vec<String> = catalogue
         .map(|chinese| strip_placeholder_names(chinese))
         .filter(|text| has_english_in_chinese(text))
         .collect();
-    // A library's message may accidentally match the template of another message, and be half translated.
-    let is_text = |text: &String| !text.contains(['\n', ';']) && !text.contains(is_chinese);
-    for text in ["client/rust/src", "node/src", "node/host/src", "node/state/src", "node/wire/src"]
-        .into_iter()
-        .flat_map(sources)
-    {
-        let strings =
-            text.match_indices('"').filter_map(|(offset, _)| leading_string(&text[offset..])).filter(is_text);
-        for text in strings.map(|text| with_sample_values(&text)) {
-            let sources = [CONNECTION, NODE_FAULT_TEXTS, FIELD_ERROR_TEXTS, NODE_NOTE_TEXTS, STATUS];
-            let translations = sources.map(|source| program::i18n::in_chinese(|| source.translate(&text)));
-            mixed.extend(translations.into_iter().filter(|text| has_english_in_chinese(text)));
-        }
-    }
     assert!(mixed.is_empty(), "{}", mixed.join("\n"));
 }
 
@@ -379,12 +362,7 @@ fn every_problem_of_a_field_can_be_shown_in_chinese() {
         problems.extend(strings.filter(|text| verbs.iter().any(|verb| text.starts_with(verb))));
     }
     assert!(problems.len() > 30, "{problems:?}");
-    problems.retain(|text| {
-        program::i18n::in_chinese(|| {
-            program::i18n::chinese(text).is_none()
-                && !FIELD_ERROR_TEXTS.translate(&with_sample_values(text)).contains(is_chinese)
-        })
-    });
+    problems.retain(|text| in_chinese(|| chinese(text)).is_none());
     assert!(problems.is_empty(), "client/program/src/i18n/zh.toml lacks these: {problems:#?}");
 }
 
@@ -397,18 +375,13 @@ fn every_message_of_a_node_can_be_shown_in_chinese() {
             text.split("status::status(").skip(1).filter_map(|call| call_arguments(call).first().copied());
         let arguments =
             given.chain(text.split("let message = ").skip(1)).chain(text.split("let text = ").skip(1));
-        let arguments = arguments.map(|rest| rest.trim_start_matches('&').trim_start_matches("format!("));
-        messages.extend(
-            arguments
-                .filter_map(leading_string)
-                .map(|text| with_sample_values(&text))
-                .filter(|text| is_english(text)),
-        );
+        let arguments = arguments.map(|rest| rest.trim_start_matches('&'));
+        let arguments =
+            arguments.map(|rest| rest.trim_start_matches("format!(").trim_start_matches("text!("));
+        messages.extend(arguments.filter_map(leading_string).filter(|text| is_english(text)));
     }
     assert!(messages.len() > 15, "{messages:?}");
-    messages.retain(|text| {
-        program::i18n::in_chinese(|| STATUS.within(text).or_else(|| FIELD_ERROR_TEXTS.within(text))).is_none()
-    });
+    messages.retain(|text| in_chinese(|| chinese(text)).is_none());
     assert!(
         messages.is_empty(),
         "the part [message] of client/program/src/i18n/zh.toml lacks these: {messages:#?}"
@@ -428,8 +401,8 @@ fn chinese_has_the_values_of_its_english() {
         // In a text without `{`, braces are ordinary characters.
         assert!(!english.contains('{') || names(english) == names(chinese), "{english:?}: {chinese:?}");
         assert!(!chinese.is_empty(), "{english:?}");
-        let mut parts = placeholders(chinese).flat_map(|placeholder| placeholder.format.split_whitespace());
-        assert!(parts.all(|part| PARTS.contains_key(part)), "{chinese:?}: no such part of the catalogue");
+        let mut formats = placeholders(chinese).map(|placeholder| placeholder.format);
+        assert!(formats.all(|format| ["", "mixed", "clap"].contains(&format)), "{chinese:?}: no such format");
     }
 }
 

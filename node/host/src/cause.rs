@@ -3,6 +3,8 @@
 //!
 //! Faults, warnings and the program take these from here, so that the same cause always has the same hint.
 
+use proto::Text;
+use proto::template::{AsValue, Value, placeholders};
 use rustix::io::Errno;
 use std::io;
 use std::path::Path;
@@ -61,8 +63,6 @@ causes! {
     REVOKED = 7 "move {place}.key away, then make a new key: gongji cert request"
     /// A certificate comes from another authority.
     FOREIGN_AUTHORITY = 7 "copy the ca.crt of this ledger into {parent}"
-    /// The clock is wrong. The node goes on without leading.
-    CLOCK = 0 "clock is {place}: set it (chronyc makestep)"
 }
 
 impl Cause {
@@ -88,9 +88,15 @@ impl Cause {
     }
 
     /// The hint for a file or folder.
-    pub fn hint_for(&self, path: &Path) -> String {
-        let parent = path.parent().unwrap_or(path).display().to_string();
-        self.hint.replace("{place}", &path.display().to_string()).replace("{parent}", &parent)
+    pub fn hint_for(&self, path: &Path) -> Text {
+        let place = path.display();
+        let parent = path.parent().unwrap_or(path).display();
+        let values: Vec<Value<'_>> = placeholders(self.hint)
+            .map(
+                |placeholder| if placeholder.name == "parent" { parent.as_value() } else { place.as_value() },
+            )
+            .collect();
+        Text::new(self.hint, &values)
     }
 }
 

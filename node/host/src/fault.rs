@@ -5,6 +5,7 @@
 //! print it without the hint. [`Fault::exit_code`] is the exit code of the process.
 
 use crate::cause::Cause;
+use proto::{Text, text};
 use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,9 +15,9 @@ use std::sync::Arc;
 ///
 /// Faults can be cloned, because every call fails with the same fault after the first write error.
 #[derive(Clone, Debug, thiserror::Error)]
+#[error("{}", self.text())]
 pub enum Fault {
     /// The operating system refused a step.
-    #[error("{step} failed at {}: {source}; next: {}", path.display(), self.hint())]
     Io {
         /// The step that failed.
         step: &'static str,
@@ -26,45 +27,34 @@ pub enum Fault {
         source: Arc<io::Error>,
     },
     /// Stored data is damaged.
-    #[error("damaged data in {place}: {what}; next: {hint}")]
     Corrupt {
         /// The file and, if known, the position.
         place: String,
         /// The damage.
-        what: String,
+        what: Text,
         /// The next command for the operator.
-        hint: String,
+        hint: Text,
     },
     /// The data directory belongs to something else.
-    #[error("{} is not this node's data directory: {what}; next: {hint}", path.display())]
     WrongDirectory {
         /// The directory.
         path: PathBuf,
         /// The reason why it is the wrong one.
-        what: String,
+        what: Text,
         /// The next command for the operator.
-        hint: String,
+        hint: Text,
     },
     /// The ledger works by rules that this program does not know.
-    #[error(
-        "the ledger works by rules of level {level}, and this program knows them up to {known}; next: {}",
-        self.hint(), known = ledger::level::LATEST
-    )]
     Outdated {
         /// The level.
         level: u16,
     },
     /// Another process uses the data directory.
-    #[error("{} is in use by another process; next: {}", path.display(), self.hint())]
     InUse {
         /// The directory.
         path: PathBuf,
     },
     /// Two nodes have different states at the same index.
-    #[error(
-        "state differs at index {index}: ours {}, theirs {}; next: {}",
-        hex::encode(&ours[..8]), hex::encode(&theirs[..8]), self.hint()
-    )]
     Diverged {
         /// The log index of both digests.
         index: u64,
@@ -74,17 +64,12 @@ pub enum Fault {
         theirs: [u8; 32],
     },
     /// The cluster has another log entry where this node has already applied one.
-    #[error(
-        "log entry {index} was committed and applied here, and the cluster now has another one in its place: acknowledged payments may be missing from the other nodes; next: {}",
-        self.hint()
-    )]
     Overruled {
         /// The first replaced entry.
         index: u64,
     },
     /// A rule has panicked. The node must not go on without the entry, because a corrected program would
     /// decide it.
-    #[error("log entry {index} has met a bug in this version ({panic}); next: {}", self.hint())]
     Panicked {
         /// The entry.
         index: u64,
@@ -92,7 +77,6 @@ pub enum Fault {
         panic: String,
     },
     /// The node cannot listen at an address.
-    #[error("listen for {whom} at {address} failed: {source}; next: {}", self.hint())]
     Listen {
         /// Clients or peers.
         whom: &'static str,
@@ -102,18 +86,16 @@ pub enum Fault {
         source: Arc<io::Error>,
     },
     /// A task of the node, such as consensus, has stopped by itself.
-    #[error("the node stopped: {reason}; next: {}", self.hint())]
     Stopped {
         /// The reason.
         reason: String,
     },
     /// The settings are invalid.
-    #[error("{what}; next: {hint}")]
     Config {
         /// The setting and its problem.
-        what: String,
+        what: Text,
         /// The next command for the operator.
-        hint: String,
+        hint: Text,
     },
 }
 
@@ -124,17 +106,17 @@ impl Fault {
     }
 
     /// Creates the fault for damaged data. `place` is the file and, if known, the position.
-    pub fn corrupt(place: impl Display, what: impl Into<String>, hint: impl Into<String>) -> Fault {
+    pub fn corrupt(place: impl Display, what: impl Into<Text>, hint: impl Into<Text>) -> Fault {
         Fault::Corrupt { place: place.to_string(), what: what.into(), hint: hint.into() }
     }
 
     /// Creates the fault for a directory that belongs to something else.
-    pub fn wrong_directory(path: &Path, what: impl Into<String>, hint: impl Into<String>) -> Fault {
+    pub fn wrong_directory(path: &Path, what: impl Into<Text>, hint: impl Into<Text>) -> Fault {
         Fault::WrongDirectory { path: path.to_path_buf(), what: what.into(), hint: hint.into() }
     }
 
     /// Creates the fault for invalid settings.
-    pub fn config(what: impl Into<String>, hint: impl Into<String>) -> Fault {
+    pub fn config(what: impl Into<Text>, hint: impl Into<Text>) -> Fault {
         Fault::Config { what: what.into(), hint: hint.into() }
     }
 
@@ -180,47 +162,85 @@ impl Fault {
         matches!(self, Fault::Corrupt { hint, .. } if hint.starts_with("start the node again"))
     }
 
+    /// The message with the hint.
+    pub fn text(&self) -> Text {
+        text!("{what}; next: {hint}", self.without_hint(), self.hint())
+    }
+
     /// The message without the hint, for damage that the node repairs by itself.
-    pub fn without_hint(&self) -> String {
-        let text = self.to_string();
-        text.strip_suffix(&format!("; next: {}", self.hint())).unwrap_or(&text).into()
+    pub fn without_hint(&self) -> Text {
+        match self {
+            Fault::Io { step, path, source } => {
+                text!("{step} failed at {}: {source}", Text::from(*step), path.display(), Text::of(&**source))
+            }
+            Fault::Corrupt { place, what, .. } => text!("damaged data in {place}: {what}", place, what),
+            Fault::WrongDirectory { path, what, .. } => {
+                text!("{} is not this node's data directory: {what}", path.display(), what)
+            }
+            Fault::Outdated { level } => {
+                let known = ledger::level::LATEST;
+                format!(
+                    "the ledger works by rules of level {level}, and this program knows them up to {known}"
+                )
+                .into()
+            }
+            Fault::InUse { path } => text!("{} is in use by another process", path.display()),
+            Fault::Diverged { index, ours, theirs } => text!(
+                "state differs at index {index}: ours {}, theirs {}",
+                index,
+                hex::encode(&ours[..8]),
+                hex::encode(&theirs[..8])
+            ),
+            Fault::Overruled { index } => text!(
+                "log entry {index} was committed and applied here, and the cluster now has another one in its \
+                 place: acknowledged payments may be missing from the other nodes",
+                index
+            ),
+            Fault::Panicked { index, panic } => {
+                text!("log entry {index} has met a bug in this version ({panic})", index, panic)
+            }
+            Fault::Listen { whom, address, source } => {
+                text!("listen for {whom} at {address} failed: {source}", whom, address, Text::of(&**source))
+            }
+            Fault::Stopped { reason } => text!("the node stopped: {reason}", Text::from(reason)),
+            Fault::Config { what, .. } => what.clone(),
+        }
     }
 
     /// The next command for the operator.
-    pub fn hint(&self) -> String {
-        let text = match self {
-            Fault::Io { path, source, .. } => return Cause::of(source, path).hint_for(path),
+    pub fn hint(&self) -> Text {
+        match self {
+            Fault::Io { path, source, .. } => Cause::of(source, path).hint_for(path),
             Fault::InUse { path } => {
-                let lock = path.join("LOCK");
-                let lock = lock.display();
-                return format!("fuser -v {lock}; stop that process, or use another data directory");
+                text!(
+                    "fuser -v {}; stop that process, or use another data directory",
+                    path.join("LOCK").display()
+                )
             }
-            Fault::Listen { address, .. } => {
-                let port = address.rsplit(':').next().unwrap_or(address);
-                return format!(
-                    "ss -ltnp 'sport = :{port}' shows who listens there; stop it, or set another address"
-                );
+            Fault::Listen { address, .. } => text!(
+                "ss -ltnp 'sport = :{port}' shows who listens there; stop it, or set another address",
+                address.rsplit(':').next().unwrap_or(address)
+            ),
+            Fault::Panicked { index, .. } => text!(
+                "start a version without this bug; if there is none: gongji recover --before-entry {index} (see docs/restore.md)",
+                index
+            ),
+            Fault::Stopped { .. } => {
+                text!("read the log above for the step that failed, then start the node again")
             }
-            Fault::Panicked { index, .. } => {
-                return format!(
-                    "start a version without this bug; if there is none: gongji recover --before-entry {index} (see docs/restore.md)"
-                );
-            }
-            Fault::Stopped { .. } => "read the log above for the step that failed, then start the node again",
             Fault::Outdated { .. } => {
-                "install the newer gongji that the other nodes have, then start the node again"
+                "install the newer gongji that the other nodes have, then start the node again".into()
             }
-            Fault::Overruled { .. } => {
+            Fault::Overruled { .. } => text!(
                 "keep this node's directory: it may be the only one with these payments; compare its journal with another node's, and replace this node under a new node id"
-            }
-            Fault::Diverged { .. } => {
+            ),
+            Fault::Diverged { .. } => text!(
                 "keep its directory for study, and replace this node under a new node id: its snapshots may differ, too"
-            }
+            ),
             Fault::Corrupt { hint, .. } | Fault::WrongDirectory { hint, .. } | Fault::Config { hint, .. } => {
-                &**hint
+                hint.clone()
             }
-        };
-        text.into()
+        }
     }
 }
 
@@ -235,7 +255,7 @@ mod tests {
         assert!(text.contains("write redo file") && text.contains("/d/sm/redo"), "{text}");
         assert!(text.contains("next: df -h /d/sm/redo"), "{text}");
         assert_eq!(full.exit_code(), 10);
-        assert!(text.ends_with(&full.hint()));
+        assert!(text.ends_with(full.hint().as_str()));
         let clone = full.clone();
         assert_eq!(clone.to_string(), text);
     }

@@ -4,6 +4,7 @@ use super::fitness::WorkProgress;
 use ledger::query::exports::LastExport;
 use ledger::{Province, Stamp};
 use parking_lot::Mutex;
+use proto::Text;
 use proto::v1::Warning;
 use state::Sizes;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use std::sync::Arc;
 pub(crate) struct RaisedWarning {
     pub kind: Warning,
     /// The sentence for the operator.
-    pub text: String,
+    pub text: Text,
 }
 
 /// The result of one survey of the disk and the ledger.

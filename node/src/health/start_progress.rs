@@ -2,6 +2,7 @@
 
 use host::NodeId;
 use parking_lot::Mutex;
+use proto::{Text, text};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -61,23 +62,26 @@ impl Phase {
         }
     }
 
-    fn describe(&self) -> String {
+    fn describe(&self) -> Text {
         match self {
             Phase::Reading => "it reads its files".into(),
-            Phase::Indexing { percent } => format!("it builds its indexes: {percent} %"),
-            Phase::FetchingEntries { missing } => format!("it repairs its log, entries missing: {missing}"),
+            Phase::Indexing { percent } => text!("it builds its indexes: {percent} %", percent),
+            Phase::FetchingEntries { missing } => {
+                text!("it repairs its log, entries missing: {missing}", missing)
+            }
             Phase::AwaitingVoters(voters) if voters.is_empty() => {
                 "it knows no other voter that could repair its log: see docs/restore.md".into()
             }
             Phase::AwaitingVoters(voters) => {
                 let voters = voters.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
-                format!("its log is damaged, and it waits for a leader or for these voters: {voters}")
+                text!("its log is damaged, and it waits for a leader or for these voters: {voters}", voters)
             }
-            Phase::EntriesLost { upto } => format!(
-                "no voter can read all entries up to {upto}, which may be committed: keep all directories, and see docs/restore.md"
+            Phase::EntriesLost { upto } => text!(
+                "no voter can read all entries up to {upto}, which may be committed: keep all directories, and see docs/restore.md",
+                upto
             ),
             Phase::FetchingSnapshot => "it waits for the snapshot of another node, or receives it".into(),
-            Phase::Replaying { .. } => format!("it applies its log: {} %", self.percent()),
+            Phase::Replaying { .. } => text!("it applies its log: {} %", self.percent()),
         }
     }
 }
@@ -101,7 +105,7 @@ impl StartProgress {
     }
 
     /// Says what the node does now, and how far it is.
-    pub fn describe(&self) -> String {
+    pub fn describe(&self) -> Text {
         self.phase().describe()
     }
 }

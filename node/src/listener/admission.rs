@@ -113,11 +113,7 @@ impl LimitedRoutes {
                 }
             }
             let message = format!("the body has more than {max_bytes} bytes");
-            if length > max_bytes {
-                Err(status::status(Reason::MessageTooLarge, &message))
-            } else {
-                Ok(bytes)
-            }
+            if length > max_bytes { Err(status::status(Reason::MessageTooLarge, message)) } else { Ok(bytes) }
         };
         tokio::time::timeout(MESSAGE_TIMEOUT, read).await.map_err(|_| message_timed_out())?
     }
@@ -365,7 +361,7 @@ fn buffer_budget_error() -> Status {
 fn message_timed_out() -> Status {
     let seconds = MESSAGE_TIMEOUT.as_secs();
     let message = format!("a message was begun and not finished within {seconds} seconds");
-    status::status(Reason::Overloaded, &message)
+    status::status(Reason::Overloaded, message)
 }
 
 /// The body of a request, which reserves memory for unfinished messages.
@@ -428,7 +424,7 @@ impl RequestBody {
             let max_bytes = self.max_message_bytes;
             if length > max_bytes {
                 let message = format!("the message is too large: {length} bytes, at most {max_bytes}");
-                return Err(status::status(Reason::MessageTooLarge, &message));
+                return Err(status::status(Reason::MessageTooLarge, message));
             }
             self.permit =
                 Some(self.buffers.try_acquire(self.origin, length).ok_or_else(buffer_budget_error)?);

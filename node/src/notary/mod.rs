@@ -42,6 +42,7 @@ use evidence::ContradictionStore;
 use host::clock;
 use host::fault::Fault;
 use parking_lot::Mutex;
+use proto::Text;
 use state::{JournalRecord, State, files};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -84,7 +85,7 @@ pub(crate) struct Notary {
     pub(crate) collected: tokio::sync::Mutex<Option<SignedHead>>,
     pub(crate) evidence: ContradictionStore,
     /// The reason why the tree is not up to date.
-    last_error: Mutex<Option<String>>,
+    last_error: Mutex<Option<Text>>,
     /// The number of consecutive failures to extend the tree, because of an error or of a gap whose hashes
     /// too few nodes know.
     failed_attempts: AtomicU64,
@@ -164,21 +165,21 @@ impl Notary {
     }
 
     /// The reason why this node does not sign the ledger's history. The ledger itself goes on.
-    pub(crate) fn error(&self) -> Option<String> {
+    pub(crate) fn error(&self) -> Option<Text> {
         match &*self.unsealed.lock() {
             Some(UnsignedEntry { index, reason, .. }) => {
-                Some(format!("log entry {index} may be invented: {reason}"))
+                Some(format!("log entry {index} may be invented: {reason}").into())
             }
             None => self.last_error.lock().clone(),
         }
     }
 
     pub(crate) fn set_error(&self, fault: Option<&Fault>) {
-        let text = fault.map(Fault::to_string);
+        let text = fault.map(Fault::text);
         if let Some(text) = &text
             && self.last_error.lock().as_ref() != Some(text)
         {
-            tracing::error!(text, "this node does not sign the history of the ledger");
+            tracing::error!(text = text.as_str(), "this node does not sign the history of the ledger");
         }
         *self.last_error.lock() = text;
     }

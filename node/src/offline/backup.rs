@@ -352,12 +352,12 @@ fn with_restore_until_hint(fault: Fault, reached: u64) -> Fault {
 fn explain_mismatch(fault: Fault, head: &ArchiveHead, reached: u64) -> Fault {
     let ArchiveHead { from, until, program, .. } = head;
     match fault {
-        Fault::Corrupt { .. } if program != PROGRAM_VERSION => Fault::Config {
-            what: format!(
+        Fault::Corrupt { .. } if program != PROGRAM_VERSION => Fault::config(
+            format!(
                 "log entries {from} to {until} were decided by gongji {program}, and gongji {PROGRAM_VERSION} decides them differently"
             ),
-            hint: format!("restore with gongji {program}, or up to the entries before: --until {reached}"),
-        },
+            format!("restore with gongji {program}, or up to the entries before: --until {reached}"),
+        ),
         fault => fault,
     }
 }

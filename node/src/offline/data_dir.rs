@@ -13,6 +13,7 @@
 use crate::raft::types::DataDirId;
 use host::fault::Fault;
 use parking_lot::Mutex;
+use proto::{Text, text};
 use state::files;
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -157,7 +158,7 @@ impl DataDir {
     pub fn open(path: &Path) -> Result<DataDir, Fault> {
         let Some(version) = read_version(&path.join(VERSION))? else {
             let listed = fs::read_dir(path).map_err(|error| Fault::io("open data directory", path, error));
-            let hint = format!("ls -la {}; give the data_dir of a node's settings", path.display());
+            let hint = text!("ls -la {}; give the data_dir of a node's settings", path.display());
             let unnamed = || Fault::wrong_directory(path, "it has no VERSION file", hint);
             return Err(listed.err().unwrap_or_else(unnamed));
         };
@@ -355,7 +356,7 @@ fn read_version(path: &Path) -> Result<Option<VersionFile>, Fault> {
 }
 
 fn check_format_and_node(path: &Path, version: &VersionFile, node: u64) -> Result<(), Fault> {
-    let format = format!("its format is {}, this binary reads {FORMAT}", version.format);
+    let format = text!("its format is {}, this binary reads {known}", version.format, FORMAT);
     if version.format > FORMAT {
         return Err(Fault::wrong_directory(path, format, "start it with the newer gongji that wrote it"));
     }
@@ -364,19 +365,22 @@ fn check_format_and_node(path: &Path, version: &VersionFile, node: u64) -> Resul
         return Err(Fault::wrong_directory(path, format, hint));
     }
     if version.node != node {
-        let what = format!("it belongs to node {}, not to node {node}", version.node);
+        let what = text!("it belongs to node {}, not to node {node}", version.node, node);
         let hint =
-            format!("set the data directory of node {node}, or start this one as node {}", version.node);
+            text!("set the data directory of node {node}, or start this one as node {}", node, version.node);
         return Err(Fault::wrong_directory(path, what, hint));
     }
     Ok(())
 }
 
 /// The command that replaces a node whose data directory is lost or may be incomplete.
-pub(crate) fn replacement_hint(node: u64) -> String {
-    format!(
-        "set node id {0} and an empty data directory in its settings, gongji start --new, then gongji cluster replace {node} {0}=PEER_ADDR,API_ADDR",
-        node + 1
+pub(crate) fn replacement_hint(node: u64) -> Text {
+    let new = node + 1;
+    text!(
+        "set node id {new} and an empty data directory in its settings, gongji start --new, then gongji cluster replace {node} {new}=PEER_ADDR,API_ADDR",
+        new,
+        node,
+        new
     )
 }
 
@@ -388,7 +392,7 @@ fn missing_fault(path: &Path, node: u64) -> Fault {
             "repeat the interrupted command that was to fill it",
         );
     }
-    let hint = format!(
+    let hint = text!(
         "check that its disk is mounted; if this node was never started before, add --new; if its data is lost: {}",
         replacement_hint(node)
     );
@@ -398,7 +402,7 @@ fn missing_fault(path: &Path, node: u64) -> Fault {
 fn copied_fault(path: &Path, node: u64) -> Fault {
     let what =
         "it is a copy, as VERSION shows, and may lack what the node has acknowledged since it was made";
-    let hint = format!(
+    let hint = text!(
         "{}; only if it was copied after the node's last stop: add --copied to this start",
         replacement_hint(node)
     );
@@ -407,7 +411,7 @@ fn copied_fault(path: &Path, node: u64) -> Fault {
 
 fn other_cluster_fault(path: &Path, theirs: [u8; 16], ours: [u8; 16]) -> Fault {
     let [theirs, ours] = [theirs, ours].map(Uuid::from_bytes);
-    let what = format!("it belongs to cluster {theirs}, not to cluster {ours}");
+    let what = text!("it belongs to cluster {}, not to cluster {}", theirs, ours);
     let hint = "start this node with its own data directory, or check the addresses of the cluster's members";
     Fault::wrong_directory(path, what, hint)
 }
@@ -422,8 +426,8 @@ fn check_unused(path: &Path) -> Result<(), Fault> {
     for entry in entries {
         let name = entry.map_err(|error| Fault::io("list data directory", path, error))?.file_name();
         if !LEFTOVER_FILES.iter().any(|ours| name == *ours) {
-            let what = format!("it has no VERSION file but holds {:?}", name.to_string_lossy());
-            let hint = format!("ls -la {}; give an empty directory", path.display());
+            let what = text!("it has no VERSION file but holds {:?}", name.to_string_lossy());
+            let hint = text!("ls -la {}; give an empty directory", path.display());
             return Err(Fault::wrong_directory(path, what, hint));
         }
     }

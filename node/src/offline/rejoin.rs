@@ -8,6 +8,7 @@ use super::data_dir::{DataDir, ExpectedDirState};
 use crate::raft::{Member, NodeId, load_members};
 use crate::trust::revocations::RECEIVED_LISTS_FOLDER;
 use host::fault::Fault;
+use proto::text;
 use state::files;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -23,7 +24,7 @@ impl FormerDirectory {
         }
         let directory = DataDir::open(path)?;
         if directory.node != node {
-            let what = format!("it belongs to node {}, not to node {node}", directory.node);
+            let what = text!("it belongs to node {}, not to node {node}", directory.node, node);
             return Err(Fault::wrong_directory(
                 path,
                 what,

@@ -108,9 +108,11 @@ impl RaftSettings {
             enable_leader_restore: Some(false),
             ..Default::default()
         };
-        config.validate().map_err(|error| Fault::Config {
-            what: format!("the timeouts of consensus are invalid: {error}"),
-            hint: "set raft.election to at least three times raft.heartbeat".into(),
+        config.validate().map_err(|error| {
+            Fault::config(
+                format!("the timeouts of consensus are invalid: {error}"),
+                "set raft.election to at least three times raft.heartbeat",
+            )
         })
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::raft::clocks::describe_duration;
 use parking_lot::Mutex;
+use proto::{Text, text};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -77,7 +78,7 @@ impl SnapshotProgress {
     }
 
     /// Describes the progress. None if no snapshot arrives.
-    pub fn describe(&self) -> Option<String> {
+    pub fn describe(&self) -> Option<Text> {
         const INSTALLING_TEXT: &str = "a copy of the ledger has arrived and is being read";
         if self.is_installing() {
             return Some(INSTALLING_TEXT.into());
@@ -90,13 +91,13 @@ impl SnapshotProgress {
         let percent = last.received * 100 / total.max(1);
         let measured_bytes = last.received - first.received;
         if measured_bytes == 0 {
-            return Some(format!("a copy of the ledger arrives: {percent} %"));
+            return Some(text!("a copy of the ledger arrives: {percent} %", percent));
         }
 
         let measured_ms = last.at.duration_since(first.at).as_millis();
         let remaining_ms = measured_ms * u128::from(total - last.received) / u128::from(measured_bytes);
         let remaining = describe_duration(remaining_ms as u64);
-        Some(format!("a copy of the ledger arrives: {percent} %, {remaining} left"))
+        Some(text!("a copy of the ledger arrives: {percent} %, {} left", percent, remaining))
     }
 }
 

@@ -10,6 +10,7 @@ use crate::raft::NodeId;
 use crate::service::shared::NodeContext;
 use ::ledger::rules::ActivateRules;
 use ::ledger::{Answer, Call, Outcome, Position, Transaction};
+use proto::text;
 use proto::v1::Reason;
 use state::State;
 use state::miss::retry;
@@ -69,8 +70,10 @@ pub(super) async fn screen_activations(
         }
         match lowest {
             Some(SupportedRuleLevel { level: known, node }) if known < u32::from(level) => {
-                let message = format!(
-                    "is not known to node {node}, whose program knows levels up to {known}: upgrade it first"
+                let message = text!(
+                    "is not known to node {node}, whose program knows levels up to {known}: upgrade it first",
+                    node,
+                    known
                 );
                 let error = BadField::new("activate_rules.level", message);
                 refusals.push(Some(ActivationRefusal::MemberTooOld(error)));
@@ -101,7 +104,7 @@ pub(super) fn check_rule_level(state: &State, call: &Call) -> Result<(), BadFiel
         && *level > ::ledger::level::LATEST
     {
         let known = ::ledger::level::LATEST;
-        let message = format!("is not known here: this program knows levels up to {known}");
+        let message = text!("is not known here: this program knows levels up to {known}", known);
         return Err(BadField::new("activate_rules.level", message));
     }
     let level = call.level();
@@ -113,13 +116,14 @@ pub(super) fn check_rule_level(state: &State, call: &Call) -> Result<(), BadFiel
         Call::LiftSuspension(_) => "lift_suspension.file",
         Call::DisputeClearing(_) => "dispute_clearing.file",
         _ => {
-            let message = format!("needs the rules of level {level}: finish the upgrade of all nodes first");
+            let message =
+                text!("needs the rules of level {level}: finish the upgrade of all nodes first", level);
             return Err(BadField::new("call", message));
         }
     };
-    let message = format!(
-        "is an official case number, which needs the rules of level {level}: finish the upgrade of all nodes \
-         first, or write it like 2026-3"
+    let message = text!(
+        "is an official case number, which needs the rules of level {level}: finish the upgrade of all nodes first, or write it like 2026-3",
+        level
     );
     Err(BadField::new(field, message))
 }

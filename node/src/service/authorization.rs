@@ -16,6 +16,7 @@ use ::ledger::state::{
 use ::ledger::{Area, Caller, Institution, Person, Position, Province, Transaction};
 use heck::ToSnakeCase;
 use proto::status;
+use proto::text;
 use proto::v1::Reason;
 use state::miss::{Attempt, overlap, retry};
 use std::future::ready;
@@ -359,7 +360,10 @@ pub(super) async fn authorize_results(
 }
 
 fn unauthorized_caller(identity: &Identity) -> Status {
-    status::status(Reason::CallerNotYours, &format!("{identity} does not speak for this caller"))
+    status::status(
+        Reason::CallerNotYours,
+        text!("{identity} does not speak for this caller", identity.text()),
+    )
 }
 
 /// The error for an unauthorized transaction. If the certificate names a job, either the caller or the
@@ -370,7 +374,7 @@ pub(super) fn unauthorized_transaction(identity: &Identity) -> Status {
     }
     status::status(
         Reason::CallerNotYours,
-        &format!("{identity} may not send this transaction as this caller"),
+        text!("{identity} may not send this transaction as this caller", identity.text()),
     )
 }
 

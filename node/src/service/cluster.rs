@@ -24,6 +24,7 @@ use ledger::rules::{ActivateRules, Genesis, RegisterProvince};
 use ledger::{Call, Caller, Outcome, Province};
 use members::{ChangeRequest, members_from_proto};
 use proto::status;
+use proto::text;
 use proto::v1::{self as pb, Reason};
 use state::Snapshot;
 use std::sync::Arc;
@@ -105,8 +106,9 @@ impl pb::cluster_server::Cluster for ClusterService {
         let node = self.shared.pool.node();
         let mut voters = members_from_proto("voters", &request.voters)?;
         if !voters.contains_key(&node) {
-            let message = format!("this is node {node}: it must be one of the voters, or ask one of them");
-            return Err(status::bad_field("voters", &message));
+            let message =
+                text!("this is node {node}: it must be one of the voters, or ask one of them", node);
+            return Err(status::bad_field("voters", message));
         }
         let policy = match &request.policy {
             Some(policy) => wire::policy_from_proto("policy", policy)?,
@@ -133,7 +135,7 @@ impl pb::cluster_server::Cluster for ClusterService {
         tracing::info!(cluster = wire::cluster_to_proto(cluster), voters = voters.len(), "forming a cluster");
         if self.shared.consensus.status().members.is_empty() {
             let formed = self.shared.consensus.initialize(voters).await;
-            formed.map_err(|error| status::status(Reason::AlreadyFormed, &error))?;
+            formed.map_err(|error| status::status(Reason::AlreadyFormed, error))?;
         }
         self.wait_for_leader().await?;
         let genesis_index = self.propose_genesis(cluster, policy).await?;

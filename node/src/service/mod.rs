@@ -121,7 +121,7 @@ impl From<ReadError> for Status {
             ReadError::NoLeader => status::status(Reason::NoLeader, ""),
             ReadError::Lagging { wanted, applied } => {
                 let metadata = [("wanted", &*wanted.to_string()), ("applied", &applied.to_string())];
-                status::with_metadata(Reason::IndexNotReached, &error.to_string(), &metadata)
+                status::with_metadata(Reason::IndexNotReached, error.to_string(), &metadata)
             }
         }
     }

@@ -10,6 +10,7 @@ use crate::service::shared::NodeContext;
 use crate::tasks::survey;
 use crate::trust::identity::{Identity, province_code};
 use proto::v1 as pb;
+use proto::{Text, text};
 use state::DIGEST_HISTORY_LEN;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,13 +26,10 @@ pub(super) fn of_node(shared: &NodeContext, survey: &Survey) -> pb::NodeStatus {
     let index = applied.index();
     let verdict = shared.tasks.health.fitness();
 
-    let transfer = shared.tasks.health.snapshot_progress.describe();
-    let backfill = shared.tasks.backfill.describe();
-    let mut notes: Vec<&str> = Vec::new();
-    notes.extend(fitness::reason(verdict));
-    notes.extend(transfer.as_deref());
-    notes.extend(warnings.iter().map(|warning| warning.text.as_str()));
-    notes.extend(backfill.as_deref());
+    let mut notes = Vec::from_iter(fitness::reason(verdict).map(Text::from));
+    notes.extend(shared.tasks.health.snapshot_progress.describe());
+    notes.extend(warnings.iter().map(|warning| warning.text.clone()));
+    notes.extend(shared.tasks.backfill.describe());
     let mut kinds: Vec<i32> = warnings.iter().map(|warning| warning.kind.into()).collect();
     kinds.dedup();
     let scrubbing = shared.tasks.scrub.status.lock().clone();
@@ -39,7 +37,7 @@ pub(super) fn of_node(shared: &NodeContext, survey: &Survey) -> pb::NodeStatus {
     let is_deciding_change = raft_status.leader == Some(raft_status.node)
         && raft_status.membership.is_some_and(|entry| entry.index > index);
 
-    pb::NodeStatus {
+    let mut status = pb::NodeStatus {
         node: raft_status.node,
         province: province_code(raft_status.node).to_string(),
         member: Some(match raft_status.members.get(&raft_status.node) {
@@ -65,7 +63,6 @@ pub(super) fn of_node(shared: &NodeContext, survey: &Survey) -> pb::NodeStatus {
         commit: shared.commit.into(),
         leader: raft_status.leader.unwrap_or(0),
         started_at: Some(wire::stamp_to_proto(shared.started)),
-        trouble: notes.join("; "),
         warnings: kinds,
         clock_ahead_ms: shared.consensus.clock_skew_ms(),
         ledger_ahead_ms: shared.consensus.ledger_ahead_ms(),
@@ -78,7 +75,10 @@ pub(super) fn of_node(shared: &NodeContext, survey: &Survey) -> pb::NodeStatus {
         scrubbed_percent: scrubbing.percent(),
         scrubbed_at: scrubbing.finished.map(wire::stamp_to_proto),
         repairs: shared.state.repair_count(),
-    }
+        ..Default::default()
+    };
+    status.prepend_notes(notes);
+    status
 }
 
 /// The status of this node, with its digest at an index (or [`NEWEST_DIGEST_INDEX`]). The digest is empty
@@ -147,9 +147,9 @@ async fn peer_status(
                 member: Some(member_to_proto(node, member)),
                 role: pb::Role::Unreachable.into(),
                 voter: shared.consensus.status().voters.contains(&node),
-                trouble: other.err().map(|error| error.message().to_owned()).unwrap_or_default(),
                 ..Default::default()
             };
+            status.prepend_notes(other.err().as_ref().map(proto::status::message_of));
             if shared.peers.is_link_one_way(node) {
                 override_fitness(&mut status, pb::Fitness::Uncalled);
             }
@@ -225,8 +225,7 @@ fn assess_fitness(nodes: &mut [pb::NodeStatus], voters: &BTreeSet<NodeId>) -> pb
 /// Replaces the fitness that a node has reported, and adds the reason to its notes.
 fn override_fitness(node: &mut pb::NodeStatus, verdict: pb::Fitness) {
     node.set_fitness(verdict);
-    let notes = fitness::reason(verdict).into_iter().chain([node.trouble.as_str()]);
-    node.trouble = notes.filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ");
+    node.prepend_notes(fitness::reason(verdict).map(Text::from));
 }
 
 /// The highest index that all reachable nodes have applied. Nodes with a large lag do not count,
@@ -248,15 +247,13 @@ fn measure_lag(nodes: &mut [pb::NodeStatus]) {
         node.lag = last.saturating_sub(node.applied_index);
         let note =
             write_rate.and_then(|write_rate| describe_lag(node.lag, node.applied_a_minute, write_rate));
-        if let Some(note) = note {
-            node.trouble = if node.trouble.is_empty() { note } else { format!("{note}; {}", node.trouble) };
-        }
+        node.prepend_notes(note);
     }
 }
 
 /// Describes when a lagging node will have caught up. `applied` is its rate and `written` the leader's, in
 /// entries per minute.
-fn describe_lag(lag: u64, applied: u64, written: u64) -> Option<String> {
+fn describe_lag(lag: u64, applied: u64, written: u64) -> Option<Text> {
     let is_within_ten_seconds = lag * 6 <= applied.max(written);
     if lag <= NEGLIGIBLE_LAG_ENTRIES || is_within_ten_seconds {
         return None;
@@ -267,7 +264,7 @@ fn describe_lag(lag: u64, applied: u64, written: u64) -> Option<String> {
     }
     if applied > written {
         let remaining_ms = lag * 60_000 / (applied - written);
-        return Some(format!("it catches up in {}", describe_duration(remaining_ms)));
+        return Some(text!("it catches up in {}", describe_duration(remaining_ms)));
     }
     if lag <= WARNING_LAG_ENTRIES {
         return None;

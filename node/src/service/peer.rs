@@ -32,6 +32,7 @@ use futures::stream::BoxStream;
 use host::clock;
 use ledger::{Senders, codec};
 use proto::status;
+use proto::text;
 use proto::v1::{self as pb, Reason};
 use receive_snapshot::receive_path;
 use serve_snapshot::MAX_RESPONSE_BYTES;
@@ -85,7 +86,7 @@ impl PeerService {
         let own_id = shared.pool.node();
         if header.to != own_id {
             let message = format!("this is node {own_id}, not {}", header.to);
-            return Err(status::status(Reason::WrongNode, &message));
+            return Err(status::status(Reason::WrongNode, message));
         }
 
         let no_cluster = |_| status::status(Reason::WrongCluster, "the message names no cluster");
@@ -99,7 +100,7 @@ impl PeerService {
                 shared.fatal.report(shared.tasks.promise_check.directory_mismatch_fault());
             }
             let message = format!("node {own_id} is a member, but with another data directory");
-            return Err(status::status(Reason::WrongInstance, &message));
+            return Err(status::status(Reason::WrongInstance, message));
         }
         if own_cluster.is_none() {
             // This must be durable before the node answers anything for that cluster.
@@ -134,7 +135,7 @@ impl PeerService {
         if self.shared.pool.member(sender.node).is_none() {
             return Err(status::status(
                 Reason::MemberUnknown,
-                &format!("node {} is not a member", sender.node),
+                text!("node {node} is not a member", sender.node),
             ));
         }
         Ok(sender)
@@ -397,7 +398,7 @@ impl pb::peer_server::Peer for PeerService {
         if let Some(seals) = self.shared.verifier_if_required() {
             // A compromised node must not get forged transactions into the log.
             let checked = seals.check_forwarded(self.shared.clock.now(), &content);
-            checked.map_err(|error| status::status(Reason::SealMissing, &error))?;
+            checked.map_err(|error| status::status(Reason::SealMissing, error))?;
         }
         for transaction in &content.transactions {
             check_rule_level(&self.shared.state, &transaction.call)?;

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use client::proof::tree::TreeHash;
 use client::proof::{Continuation, Proof};
 use proto::status;
+use proto::text;
 use proto::v1::{self as pb, Reason};
 use std::sync::Arc;
 use tonic::Status;
@@ -28,8 +29,9 @@ pub(super) async fn prove(
     }
 
     let unknown = || {
-        let message = format!("there is no decision {index}-{place}, or this certificate may not see it");
-        status::status(Reason::RecordUnknown, &message)
+        let message =
+            text!("there is no decision {index}-{place}, or this certificate may not see it", index, place);
+        status::status(Reason::RecordUnknown, message)
     };
     // An entry without transactions is not in the journal.
     let read = shared.read_journal(index, 1, move |_, page| {

@@ -204,7 +204,7 @@ impl QueryCall<'_> {
 }
 
 fn invalid_field(error: wire::BadField) -> Status {
-    status::bad_field(&error.field, &error.problem)
+    status::bad_field(&error.field, error.problem)
 }
 
 fn not_found(message: &str) -> Status {

@@ -313,7 +313,7 @@ async fn handle_post(
     response.await.map_err(|status| match status::field_of(&status) {
         // The body is the transaction, so field names lose that prefix.
         Some((field, problem)) => {
-            status::bad_field(field.strip_prefix("transaction.").unwrap_or(&field), &problem)
+            status::bad_field(field.strip_prefix("transaction.").unwrap_or(&field), problem)
         }
         // An error without a reason does not say if the transaction was proposed.
         None if status::reason_of(&status).is_none() && status.code() != Code::Unauthenticated => {
@@ -325,7 +325,7 @@ async fn handle_post(
 
 fn parse(kind: &MessageDescriptor, text: &str) -> Result<DynamicMessage, Status> {
     JsonCodec::new(kind.clone()).read_request(text).map_err(|Malformed { field, problem }| {
-        status::bad_field(if field.is_empty() { "body" } else { &field }, &problem)
+        status::bad_field(if field.is_empty() { "body" } else { &field }, problem)
     })
 }
 

@@ -21,6 +21,7 @@ use host::clock::{self, Clock};
 use host::fatal::FatalSignal;
 use parking_lot::Mutex;
 use proto::status;
+use proto::text;
 use proto::v1::{self as pb, Reason};
 use state::miss::{Attempt, retry};
 use state::{Decisions, JournalPage, Reader, State};
@@ -133,8 +134,8 @@ impl NodeContext {
             let page = state.journal_read(from, max_bytes).map_err(fault_status)?;
             if let Some((_, missing)) = page.missing {
                 let oldest = (missing + 1).to_string();
-                let message = format!("entries before {oldest} are not kept here: ask another node");
-                return Err(status::with_metadata(Reason::IndexCompacted, &message, &[("oldest", &oldest)]));
+                let message = text!("entries before {oldest} are not kept here: ask another node", oldest);
+                return Err(status::with_metadata(Reason::IndexCompacted, message, &[("oldest", &oldest)]));
             }
             convert(&state, page)
         });

@@ -46,19 +46,20 @@ impl StartingNode {
         let reason = fitness::reason(pb::Fitness::Starting).unwrap_or_default();
         let peer_address = self.addresses.peer.to_string();
         let api_address = self.addresses.api.to_string();
-        pb::NodeStatus {
+        let mut status = pb::NodeStatus {
             node,
             province: province_code(node).to_string(),
             member: Some(pb::Member { node, peer_address, api_address }),
             role: pb::Role::Down.into(),
             fitness: pb::Fitness::Starting.into(),
-            trouble: format!("{reason}; {}", self.progress.describe()),
             version: env!("CARGO_PKG_VERSION").into(),
             commit: self.commit.into(),
             known_rule_level: ledger::level::LATEST.into(),
             started_at: Some(wire::stamp_to_proto(self.started)),
             ..Default::default()
-        }
+        };
+        status.prepend_notes([reason.into(), self.progress.describe()]);
+        status
     }
 
     /// The status for operators. It has no quorum margin, because the node knows nothing about its peers yet.

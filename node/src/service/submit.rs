@@ -18,6 +18,7 @@ use ::ledger::{Answer, Call, Caller, Province, RequestId, Sender, Transaction};
 use bytes::{Bytes, BytesMut};
 use prost::Message;
 use proto::status;
+use proto::text;
 use proto::v1::{self as pb, Reason};
 use state::batch::Answers;
 use state::batch::SignedTransactions;
@@ -62,9 +63,12 @@ impl SubmitError {
             SubmitError::Malformed(error) => wire::malformed_to_proto(request_id(), *error),
             SubmitError::Unauthorized(identity) => {
                 let message = if identity.has_job() {
-                    format!("is not yours: {identity} may not send this transaction as this caller")
+                    text!(
+                        "is not yours: {identity} may not send this transaction as this caller",
+                        identity.text()
+                    )
                 } else {
-                    format!("is not yours: {identity} may not send for this caller")
+                    text!("is not yours: {identity} may not send for this caller", identity.text())
                 };
                 wire::malformed_to_proto(request_id(), wire::BadField::new("caller", message))
             }
@@ -82,7 +86,7 @@ impl SubmitError {
             // The sender signature is a field of the request, not of the transaction.
             SubmitError::Malformed(error) if error.field == "seal" => Err((*error).into()),
             SubmitError::Malformed(error) => {
-                Err(status::bad_field(&format!("transaction.{}", error.field), &error.problem))
+                Err(status::bad_field(&format!("transaction.{}", error.field), error.problem))
             }
             SubmitError::Unauthorized(identity) => Err(unauthorized_transaction(&identity)),
             SubmitError::Undecided(_, Reason::Overloaded) => Err(status::overloaded(RETRY_AFTER)),

@@ -11,6 +11,7 @@ use crate::offline::backup::Restore;
 use crate::service::shared::NodeContext;
 use futures::stream::BoxStream;
 use proto::status;
+use proto::text;
 use proto::v1::Reason;
 use state::batch::SignedTransactions;
 use state::{JournalPage, JournalRecord, State};
@@ -87,8 +88,8 @@ impl JournalReader {
         });
         match is_kept.await {
             Ok(false) => {
-                let message = format!("entry {index} is another one than this reader has seen");
-                Err(status::status(Reason::IndexInFuture, &message))
+                let message = text!("entry {index} is another one than this reader has seen", index);
+                Err(status::status(Reason::IndexInFuture, message))
             }
             // A node that no longer has the entry cannot compare it.
             Err(error) if status::reason_of(&error) != Some(Reason::IndexCompacted) => Err(error),
@@ -145,14 +146,15 @@ fn check_not_rolled_back(shared: &NodeContext, from: u64) -> Result<(), Status> 
     let rollback = earlier.into_iter().chain([latest]).find(|restore| restore.has_rolled_back(from));
     let Some(Restore { to, begins }) = rollback else { return Ok(()) };
 
-    let message = format!(
+    let message = text!(
         "the ledger was restored to index {to}: forget what came after it, and go on from {}",
+        to,
         to + 1
     );
     let to = to.to_string();
     let begins = begins.to_string();
     let metadata = [("newest", to.as_str()), ("restored", to.as_str()), ("begins", begins.as_str())];
-    Err(status::with_metadata(Reason::IndexInFuture, &message, &metadata))
+    Err(status::with_metadata(Reason::IndexInFuture, message, &metadata))
 }
 
 /// The transactions of a journal record, with their sender signatures.
@@ -169,8 +171,8 @@ async fn fail_if_in_future(shared: &NodeContext, from: u64) -> Status {
         if newest + 1 >= from {
             break;
         }
-        let message = format!("entry {from} does not exist yet: the newest is {newest}");
-        return status::with_metadata(Reason::IndexInFuture, &message, &[("newest", &newest.to_string())]);
+        let message = text!("entry {from} does not exist yet: the newest is {newest}", from, newest);
+        return status::with_metadata(Reason::IndexInFuture, message, &[("newest", &newest.to_string())]);
     }
     std::future::pending().await
 }

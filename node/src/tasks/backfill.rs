@@ -11,6 +11,7 @@ use crate::peers::Peers;
 use crate::raft::Consensus;
 use crate::raft::transport::ConnectionPool;
 use host::fault::Fault;
+use proto::{Text, text};
 use sources::Sources;
 use state::{BackfillGap, Gap, State};
 use std::sync::Arc;
@@ -56,10 +57,14 @@ impl Backfill {
 
     /// The newest gap that this node still wants to fill, for its status. A restored ledger is not expected
     /// to have the entries before its backup.
-    pub fn describe(&self) -> Option<String> {
+    pub fn describe(&self) -> Option<Text> {
         let Gap { first, last } = self.state.journal_gaps_to_backfill().first()?.gap;
         self.notary.leaf_position(last)?;
-        Some(format!("its journal lacks entries {first} to {last}, and asks the other nodes for them"))
+        Some(text!(
+            "its journal lacks entries {first} to {last}, and asks the other nodes for them",
+            first,
+            last
+        ))
     }
 }
 

@@ -141,7 +141,7 @@ impl PromiseCheck {
             replacement_hint(status.node)
         };
         let hint = format!("mount the newest data directory of this node; if it is lost: {replacement}");
-        Fault::WrongDirectory { path, what, hint }
+        Fault::wrong_directory(&path, what, hint)
     }
 }
 

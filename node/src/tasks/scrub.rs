@@ -194,7 +194,7 @@ impl<'a> TargetScrubber<'a> {
                 damage.remove(&target);
             }
             Err(fault) => {
-                let text = fault.without_hint();
+                let text = fault.without_hint().to_string();
                 let is_new = damage.insert(target, text.clone()).is_none();
                 if is_new {
                     tracing::error!("{text}: not mended yet");

@@ -17,6 +17,7 @@ use host::cause;
 use ledger::Stamp;
 use parking_lot::Mutex;
 use proto::v1::Warning;
+use proto::{Text, text};
 use state::State;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -80,7 +81,7 @@ impl Warnings {
             (Warning::Copy, Vec::from_iter(self.copied_disk_warning())),
             (Warning::Archive, Vec::from_iter(self.provincial_archive_warning())),
             (Warning::Damage, Vec::from_iter(self.damage_warning())),
-            (Warning::Repair, self.state.recovery_notes()),
+            (Warning::Repair, self.state.recovery_notes().into_iter().map(Text::from).collect()),
             (Warning::Repair, Vec::from_iter(self.forced_dry_run_warning())),
             (Warning::History, self.diverged_history_warnings()),
             (Warning::NoCandidate, self.no_replacement_warnings()),
@@ -106,59 +107,65 @@ impl Warnings {
         by_kind.into_iter().filter_map(|(kind, text)| Some(RaisedWarning { kind, text: text? })).collect()
     }
 
-    fn slow_disk_warning(&self) -> Option<String> {
+    fn slow_disk_warning(&self) -> Option<Text> {
         let sync_time = self.consensus.usual_sync_time();
         let ms = sync_time.as_millis();
         (sync_time >= SLOW_SYNC_TIME)
-            .then(|| format!("its disk is slow, a sync takes {ms} ms: check the disk (iostat -x 5)"))
+            .then(|| text!("its disk is slow, a sync takes {ms} ms: check the disk (iostat -x 5)", ms))
     }
 
-    fn forced_dry_run_warning(&self) -> Option<String> {
+    fn forced_dry_run_warning(&self) -> Option<Text> {
         let text = "a bug in this version has stopped the ledger once, so each transaction gets a dry run first: upgrade (see docs/restore.md)";
         self.proposer.screening().map(|_| text.into())
     }
 
-    fn checkpoint_warning(&self) -> Option<String> {
+    fn checkpoint_warning(&self) -> Option<Text> {
         let is_late = self.state.is_checkpoint_late();
         is_late.then(|| "checkpoints take too long: see if the disk is slow (iostat -x 5)".into())
     }
 
-    fn damage_warning(&self) -> Option<String> {
+    fn damage_warning(&self) -> Option<Text> {
         let status = self.scrub.status.lock();
         let text = status.damage.values().next()?;
-        Some(format!("{text}: not mended yet; see that the other nodes run, and check the disk"))
+        Some(format!("{text}: not mended yet; see that the other nodes run, and check the disk").into())
     }
 
-    fn diverged_history_warnings(&self) -> Vec<String> {
+    fn diverged_history_warnings(&self) -> Vec<Text> {
         let evidence = &self.notary.evidence;
         let dir = evidence.dir.display();
         let mut warnings = Vec::new();
         for (node, index) in evidence.contradictions() {
-            warnings.push(format!(
-                "THE HISTORY DIFFERS from the one that node {node} has signed, from log index {index} on: keep {dir}, and tell all provinces"
+            warnings.push(text!(
+                "THE HISTORY DIFFERS from the one that node {node} has signed, from log index {index} on: keep {dir}, and tell all provinces",
+                node,
+                index,
+                dir
             ));
         }
         for (node, index) in self.overruled_peers.lock().iter() {
-            warnings.push(format!(
-                "ACKNOWLEDGED PAYMENTS MAY BE LOST: node {node} has applied another entry {index} than the cluster: keep its directory, and see docs/replace-node.md"
+            warnings.push(text!(
+                "ACKNOWLEDGED PAYMENTS MAY BE LOST: node {node} has applied another entry {index} than the cluster: keep its directory, and see docs/replace-node.md",
+                node,
+                index
             ));
         }
         if let Some(error) = self.notary.error() {
-            warnings.push(format!("the history is not signed here: {error}"));
+            warnings.push(text!("the history is not signed here: {trouble}", error));
         }
         warnings
     }
 
-    fn no_replacement_warnings(&self) -> Vec<String> {
-        let describe = |voter| {
-            format!(
-                "voter {voter} is absent, and no learner can replace it: start it, or name a sound learner (gongji cluster autopilot)"
+    fn no_replacement_warnings(&self) -> Vec<Text> {
+        let describe = |voter: &NodeId| {
+            text!(
+                "voter {voter} is absent, and no learner can replace it: start it, or name a sound learner (gongji cluster autopilot)",
+                voter
             )
         };
         self.autopilot.status.lock().without_candidate.iter().map(describe).collect()
     }
 
-    fn copied_disk_warning(&self) -> Option<String> {
+    fn copied_disk_warning(&self) -> Option<Text> {
         if !self.data_dir.is_copy() {
             return None;
         }
@@ -166,26 +173,30 @@ impl Warnings {
             return Some("its disk came back from a copy, so it does not vote until it has caught up".into());
         };
         let nodes = silent.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        Some(format!(
-            "its disk came back from a copy, so it takes no part until more nodes have answered: start {nodes}"
+        Some(text!(
+            "its disk came back from a copy, so it takes no part until more nodes have answered: start {nodes}",
+            nodes
         ))
     }
 
-    fn clock_warning(&self) -> Option<String> {
+    fn clock_warning(&self) -> Option<Text> {
         let skew_ms = self.consensus.clock_skew_ms();
         let is_skewed = u128::from(skew_ms.unsigned_abs()) > WARNING_CLOCK_SKEW.as_millis();
-        is_skewed.then(|| cause::CLOCK.hint.replace("{place}", &clocks::describe_skew(skew_ms)))
+        is_skewed.then(|| text!("clock is {}: set it (chronyc makestep)", clocks::describe_skew(skew_ms)))
     }
 
-    fn low_disk_space_warning(&self) -> Option<String> {
+    fn low_disk_space_warning(&self) -> Option<Text> {
         let inodes = cause::free_inodes(self.state.dir()).filter(|free| *free < MIN_FREE_DISK_FRACTION);
         if let Some(free) = inodes {
-            let used = 100.0 * (1.0 - free);
-            return Some(format!("{used:.0} % of the files that fit on the disk exist: delete some (df -i)"));
+            let used = format!("{:.0}", 100.0 * (1.0 - free));
+            return Some(text!(
+                "{used} % of the files that fit on the disk exist: delete some (df -i)",
+                used
+            ));
         }
         let free = self.free_disk_fraction().filter(|free| *free < MIN_FREE_DISK_FRACTION)?;
-        let used = 100.0 * (1.0 - free);
-        Some(format!("disk is {used:.0} % full: enlarge it, or set state.journal_keep"))
+        let used = format!("{:.0}", 100.0 * (1.0 - free));
+        Some(text!("disk is {used} % full: enlarge it, or set state.journal_keep", used))
     }
 
     /// The free fraction of the disk with the node's data. None if the system does not report it.
@@ -203,34 +214,46 @@ impl Warnings {
         Some(founded_at(self.pool.cluster()?).min(self.consensus.time()))
     }
 
-    fn archive_warning(&self) -> Option<String> {
+    fn archive_warning(&self) -> Option<Text> {
         // The old cluster's backup service may never find a restored cluster.
         let cluster = self.pool.cluster().map(wire::cluster_to_proto).unwrap_or_default();
         let awaits_service = Restore::of(&cluster).is_some() && self.confirmed.backup.at().is_none();
         let restored = self.cluster_founded_at().filter(|_| awaits_service);
         let minutes = self.age_of(self.confirmed.archive.at().or(restored)?).as_secs() / 60;
-        (minutes >= MAX_ARCHIVE_MINUTES).then(|| format!("the national backup service has had no successful run for {minutes} minutes: journalctl -u gongji-backup"))
+        (minutes >= MAX_ARCHIVE_MINUTES).then(|| text!(
+            "the national backup service has had no successful run for {minutes} minutes: journalctl -u gongji-backup",
+            minutes
+        ))
     }
 
     /// The warning lasts until a later backup run reports no overdue test.
-    fn untested_backup_warning(&self) -> Option<String> {
+    fn untested_backup_warning(&self) -> Option<Text> {
         (Some(self.confirmed.overdue_test.at()?) >= self.confirmed.archive.at()).then(|| {
-            "the last full backup has not passed a test restore: journalctl -u gongji-backup-test".to_owned()
+            "the last full backup has not passed a test restore: journalctl -u gongji-backup-test".into()
         })
     }
 
-    fn provincial_archive_warning(&self) -> Option<String> {
+    fn provincial_archive_warning(&self) -> Option<Text> {
         let minutes = self.age_of(self.confirmed.provincial_archive.at()?).as_secs() / 60;
-        (MAX_ARCHIVE_MINUTES..ABANDONED_ARCHIVE_MINUTES).contains(&minutes).then(|| format!("the backup service of its province has had no successful run for {minutes} minutes: journalctl -u gongji-backup"))
+        (MAX_ARCHIVE_MINUTES..ABANDONED_ARCHIVE_MINUTES).contains(&minutes).then(|| text!(
+            "the backup service of its province has had no successful run for {minutes} minutes: journalctl -u gongji-backup",
+            minutes
+        ))
     }
 
-    fn backup_warning(&self) -> Option<String> {
+    fn backup_warning(&self) -> Option<Text> {
         let last = self.confirmed.backup.at();
         let age = self.age_of(last.or(self.cluster_founded_at())?);
         let hours = age.as_secs() / 3_600;
         (age > MAX_BACKUP_AGE).then(|| match last {
-            Some(_) => format!("the last backup is {hours} hours old: gongji backup save, with the version of the nodes"),
-            None => format!("the cluster has had no backup for {hours} hours: gongji backup save, with the version of the nodes"),
+            Some(_) => text!(
+                "the last backup is {hours} hours old: gongji backup save, with the version of the nodes",
+                hours
+            ),
+            None => text!(
+                "the cluster has had no backup for {hours} hours: gongji backup save, with the version of the nodes",
+                hours
+            ),
         })
     }
 }

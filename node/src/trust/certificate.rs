@@ -4,6 +4,7 @@ use super::revocations::{RECEIVED_LISTS_FOLDER, Revocations};
 use client::trust::{CertificateRefused, Holder, Keyring, Name, NodeConnector, Purpose};
 use host::NodeId;
 use host::fault::Fault;
+use proto::{Text, text};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 use tonic::transport::{Channel, Endpoint};
@@ -30,19 +31,19 @@ impl Certificate {
         let pair = keys.pair(&Purpose::Node(node));
         let names: Vec<String> = pair.names.iter().map(Name::to_string).collect();
         let path = keyring.folder().join(format!("{}.crt", pair.file));
-        let bad = |what: String| Fault::Config {
-            what: format!("{} is not a certificate for node/{node}: {what}", path.display()),
-            hint: format!("gongji cert request node/{node}"),
+        let bad = |what: Text| Fault::Config {
+            what: text!("{} is not a certificate for node/{node}: {what}", path.display(), node, what),
+            hint: format!("gongji cert request node/{node}").into(),
         };
         if pair.names != [Name::Node(node)] {
-            return Err(bad(format!("it names {}", names.join(", "))));
+            return Err(bad(text!("it names {}", names.join(", "))));
         }
         match keys.authorities().own(pair) {
             // A new certificate or the right time solves this without a restart.
             Err(refused) if refused.was_good() => {
                 tracing::error!(%refused, "other nodes and clients refuse this node's certificate");
             }
-            Err(refused) => return Err(bad(refused.to_string())),
+            Err(refused) => return Err(bad(refused.text().clone())),
             Ok(_) => {}
         }
         let revocations = Revocations::new(keyring.clone(), received_dir);
@@ -73,17 +74,17 @@ impl Certificate {
     }
 
     /// Returns the warnings about this certificate: its expiry, and files that are ignored.
-    pub(crate) fn warnings(&self) -> Vec<String> {
+    pub(crate) fn warnings(&self) -> Vec<Text> {
         let expiry = match self.verify_own().map(|holder| holder.left()) {
-            Ok(left) if left < EXPIRY_WARNING_PERIOD => Some(format!(
+            Ok(left) if left < EXPIRY_WARNING_PERIOD => Some(text!(
                 "certificate is valid for {} more days: renew it (gongji cert sign)",
                 left.as_secs() / 86_400
             )),
             Ok(_) => None,
-            Err(refused) => Some(format!("certificate is no longer accepted: {refused}")),
+            Err(refused) => Some(text!("certificate is no longer accepted: {refused}", refused.text())),
         };
         let unused = self.keyring.troubles().into_iter();
-        let unused = unused.map(|error| format!("a certificate file is ignored: {error}"));
+        let unused = unused.map(|error| text!("a certificate file is ignored: {trouble}", error));
         expiry
             .into_iter()
             .chain(self.authority_warning())
@@ -94,7 +95,7 @@ impl Certificate {
 
     /// Warns if a trusted authority's certificate expires soon. Nodes ignore that expiry, but other programs
     /// do not.
-    fn authority_warning(&self) -> Option<String> {
+    fn authority_warning(&self) -> Option<Text> {
         let keys = self.keyring.keys();
         let own_end =
             self.expires_at().and_then(|end| end.duration_since(host::clock::time_of_day()).ok())?;
@@ -103,8 +104,9 @@ impl Certificate {
         let left =
             authorities.filter_map(|(_, authority)| authority.validity().time_to_expiration()).min()?;
         let days = left.whole_days();
-        (left < EXPIRY_WARNING_PERIOD && own_end >= EXPIRY_WARNING_PERIOD)
-            .then(|| format!("an authority is valid for {days} more days: replace it (docs/certificates.md)"))
+        (left < EXPIRY_WARNING_PERIOD && own_end >= EXPIRY_WARNING_PERIOD).then(|| {
+            format!("an authority is valid for {days} more days: replace it (docs/certificates.md)").into()
+        })
     }
 }
 
@@ -130,7 +132,8 @@ mod tests {
             fs::write(path("certs/node.crt"), certificate).expect("written");
             let keyring = Keyring::open(path("certs")).expect("a keyring");
             // A node also starts with an expired certificate, so that a new one takes effect at once.
-            Certificate::open(&keyring, 32_000_001, &path("data")).expect("a certificate").warnings().concat()
+            let certificate = Certificate::open(&keyring, 32_000_001, &path("data")).expect("a certificate");
+            certificate.warnings().iter().map(Text::as_str).collect::<String>()
         };
         assert_eq!(warning(validity_from_now(31 * DAY)), "");
         let soon = "certificate is valid for 6 more days: renew it (gongji cert sign)";

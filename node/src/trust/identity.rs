@@ -14,6 +14,7 @@ use ledger::{Caller, Transaction};
 use proto::provinces::NODE_IDS_PER_PROVINCE;
 use proto::status;
 use proto::v1::Reason;
+use proto::{Text, text};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -204,7 +205,7 @@ impl Identity {
             }
         };
         if !self.has_name(|name| matches!(name, Name::Job(Job::Desk(own)) if own.contains(job.office()))) {
-            return Err(status::status(Reason::CallerNotYours, &format!("{self} is not the desk of {job}")));
+            return Err(status::status(Reason::CallerNotYours, format!("{self} is not the desk of {job}")));
         }
         let names = vec![Name::Job(job)];
         Ok(Identity::Named(Arc::new(match self {
@@ -222,7 +223,10 @@ impl Identity {
         if self.has_name(|name| may_call(name, path, node)) {
             return Ok(());
         }
-        Err(status::status(Reason::MethodNotYours, &format!("{self} may not call {path} here")))
+        Err(status::status(
+            Reason::MethodNotYours,
+            text!("{identity} may not call {path} here", self.text(), path),
+        ))
     }
 
     /// Refuses a query of the app that does not say for whom it asks. Every record would seem to be missing.
@@ -369,13 +373,20 @@ impl Identity {
     }
 }
 
+impl Identity {
+    /// The names of this identity, for messages.
+    pub(crate) fn text(&self) -> Text {
+        match self.names() {
+            None => "anyone".into(),
+            Some([only]) => only.to_string().into(),
+            Some([first, others @ ..]) => text!("{first} (and {} other names)", first, others.len()),
+            Some([]) => "nobody".into(),
+        }
+    }
+}
+
 impl fmt::Display for Identity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.names() {
-            None => f.write_str("anyone"),
-            Some([only]) => write!(f, "{only}"),
-            Some([first, others @ ..]) => write!(f, "{first} (and {} other names)", others.len()),
-            Some([]) => f.write_str("nobody"),
-        }
+        f.write_str(&self.text())
     }
 }

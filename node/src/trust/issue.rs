@@ -7,6 +7,7 @@
 use client::proof::tree::sha256;
 use client::trust::Name;
 use host::clock;
+use proto::{Text, text};
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, DnType, ExtendedKeyUsagePurpose,
     IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData,
@@ -45,14 +46,19 @@ fn random_suffix() -> String {
 
 /// An error with the step that failed.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("{step}: {cause}")]
-pub struct IssueError {
-    step: String,
-    cause: String,
-}
+#[error("{0}")]
+pub struct IssueError(pub Text);
 
 fn error_at_step<E: Display>(step: impl Display) -> impl FnOnce(E) -> IssueError {
-    move |cause| IssueError { step: step.to_string(), cause: cause.to_string() }
+    move |cause| IssueError(format!("{step}: {cause}").into())
+}
+
+fn read_error(path: impl Display, why: impl Into<Text>) -> IssueError {
+    IssueError(text!("read {path}: {why}", path, why.into()))
+}
+
+fn write_error(path: &Path, why: impl Display) -> IssueError {
+    IssueError(text!("write {path}: {why}", path.display(), Text::from(why.to_string())))
 }
 
 /// A validity period that ends `time` from now. It starts an hour ago, to allow for clocks that are slightly
@@ -101,7 +107,7 @@ impl Authority {
     pub fn open(folder: &Path) -> Result<Authority, IssueError> {
         let certificate = read(&folder.join("ca.crt"))?;
         let key = KeyPair::from_pem(&read(&folder.join("ca.key"))?).map_err(error_at_step("read ca.key"))?;
-        let ledger = client::trust::ledger_of(&certificate).map_err(error_at_step("read ca.crt"))?;
+        let ledger = client::trust::ledger_of(&certificate).map_err(|why| read_error("ca.crt", why))?;
         let issuer = Issuer::from_ca_cert_pem(&certificate, key).map_err(error_at_step("read ca.crt"))?;
         Ok(Authority { folder: folder.to_owned(), ledger, certificate, issuer })
     }
@@ -133,10 +139,10 @@ impl Authority {
     ) -> Result<String, IssueError> {
         let step = "make the certificate";
         if let Some(serial) = self.revoked_serial(&fingerprint(key))? {
-            let cause = format!(
-                "the certificate {serial} of the same key was revoked, so the holder needs a new key"
-            );
-            return Err(error_at_step(step)(cause));
+            return Err(IssueError(text!(
+                "make the certificate: the certificate {serial} of the same key was revoked, so the holder needs a new key",
+                serial
+            )));
         }
 
         let first = names.first().map(Name::to_string).unwrap_or_default();
@@ -171,7 +177,7 @@ impl Authority {
         let path = self.folder.join(file);
         let file = OpenOptions::new().append(true).create(true).open(&path);
         let written = file.and_then(|mut file| file.write_all(line.as_bytes()));
-        written.map_err(error_at_step(format!("write {}", path.display())))
+        written.map_err(|why| write_error(&path, why))
     }
 
     /// The serial number of a revoked certificate with this key, if there is one. Certificates issued by
@@ -267,19 +273,19 @@ fn serial() -> SerialNumber {
 }
 
 fn read(path: &Path) -> Result<String, IssueError> {
-    fs::read_to_string(path).map_err(error_at_step(format!("read {}", path.display())))
+    fs::read_to_string(path).map_err(|why| read_error(path.display(), why.to_string()))
 }
 
 /// Replaces a file as a whole, or not at all.
 fn write(path: &Path, text: &str) -> Result<(), IssueError> {
-    files::replace(path, text.as_bytes()).map_err(error_at_step(format!("write {}", path.display())))
+    files::replace(path, text.as_bytes()).map_err(|why| write_error(path, why))
 }
 
 /// Creates a file with these access rights.
 fn write_new(path: &Path, mode: u32, text: &str) -> Result<(), IssueError> {
     let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path);
     let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
-    written.map_err(error_at_step(format!("write {}", path.display())))
+    written.map_err(|why| write_error(path, why))
 }
 
 /// The fingerprint of a public key, in eight groups that two people can compare by telephone.

@@ -11,6 +11,7 @@ use client::trust::{Keyring, Keys};
 use host::NodeId;
 use host::fault::Fault;
 use parking_lot::Mutex;
+use proto::{Text, text};
 use state::files;
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -40,7 +41,7 @@ struct ListsInForce {
     /// The lists in DER, one after the other.
     lists: Bytes,
     hash: Bytes,
-    warnings: BTreeSet<String>,
+    warnings: BTreeSet<Text>,
 }
 
 #[derive(Debug)]
@@ -73,7 +74,7 @@ impl Revocations {
         self.known.lock().hash.clone()
     }
 
-    pub(super) fn warnings(&self) -> Vec<String> {
+    pub(super) fn warnings(&self) -> Vec<Text> {
         let keys = self.keyring.keys();
         let found = keys.authorities().wrongly_signed_lists().into_iter();
         let found = found.filter_map(|der| ParsedRevocationList::read(der, keys.authorities()));
@@ -118,7 +119,7 @@ impl Revocations {
         });
         let too_long = (lists.len() > MAX_RECORDED_BYTES)
             .then_some("the revocation lists exceed 1 MiB, so backups lack them: keep copies");
-        let warnings = left_out.chain(too_long.map(String::from)).collect();
+        let warnings = left_out.chain(too_long.map(Text::from)).collect();
         *self.known.lock() = ListsInForce { hash: Bytes::copy_from_slice(&sha256(&lists)), lists, warnings };
         self.keyring.pin_lists(set.lists());
         store_lists(set.lists(), &self.folder)?;
@@ -160,9 +161,9 @@ impl Revocations {
     }
 }
 
-fn wrong_signature_warning(list: &ParsedRevocationList) -> String {
-    format!(
-        "a revocation list of {} has a wrong signature, and revokes nothing: copy it again",
+fn wrong_signature_warning(list: &ParsedRevocationList) -> Text {
+    text!(
+        "a revocation list of {issuer} has a wrong signature, and revokes nothing: copy it again",
         list.issuer_name
     )
 }

@@ -19,6 +19,7 @@ use ledger::{Answer, Call, Caller, Outcome, Stamp, Transaction};
 use parking_lot::Mutex;
 use prost::Message;
 use proto::v1 as pb;
+use proto::{Text, text};
 use state::batch::{SenderSignature, SignedTransactions};
 use std::time::{Duration, SystemTime};
 use wire::BadField;
@@ -143,16 +144,16 @@ impl SignatureVerifier {
         seal: &pb::Seal,
         time: SystemTime,
     ) -> Result<MessageSignature, BadField> {
-        let bad = |message: String| BadField::new("seal", message);
+        let bad = |message: Text| BadField::new("seal", message);
         let seal = pb::Seal { hashes: Vec::new().into(), ..seal.clone() };
         let bytes = seal.encode_to_vec();
         if bytes.len() > MAX_SIGNATURE_BYTES {
-            return Err(bad(format!("is longer than {MAX_SIGNATURE_BYTES} bytes")));
+            return Err(bad(text!("is longer than {most} bytes", MAX_SIGNATURE_BYTES)));
         }
         let hashes: Vec<TreeHash> = transactions.iter().map(transaction_hash).collect();
         let signer = self
             .verify_signer(&seal, &hashes, self.keyring.keys().authorities(), time)
-            .map_err(|error| bad(format!("is refused: {error}")))?;
+            .map_err(|error| bad(format!("is refused: {error}").into()))?;
         // A transaction without a caller or a call is refused individually, so it does not fail the whole
         // message.
         let is_foreign = |transaction: &pb::Transaction| {
@@ -164,7 +165,9 @@ impl SignatureVerifier {
             })
         };
         if transactions.iter().any(is_foreign) {
-            return Err(bad(format!("is by {}, who may not sign for all these callers", signer.names[0])));
+            return Err(bad(
+                format!("is by {}, who may not sign for all these callers", signer.names[0]).into()
+            ));
         }
         Ok(MessageSignature { hashes, seal: bytes })
     }

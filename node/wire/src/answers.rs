@@ -64,7 +64,8 @@ pub fn malformed_to_proto(request_id: String, error: BadField) -> pb::Result {
         outcome: pb::Outcome::Malformed as i32,
         reason: pb::Reason::InvalidArgument as i32,
         field: error.field,
-        problem: error.problem,
+        problem_text: error.problem.to_send(),
+        problem: error.problem.into(),
         ..pb::Result::default()
     }
 }

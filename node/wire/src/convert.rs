@@ -17,6 +17,7 @@ use ledger::{
     PaymentId, Person, Province, Reference, RefundId, RelationId, RequestId, Stamp, Sum,
 };
 use prost_types::Timestamp;
+use proto::text;
 
 /// A value that can be read from its form in messages.
 pub(super) trait Read<M>: Sized {
@@ -216,7 +217,7 @@ optional_conversions! {
 /// Reads a list. Errors name the position of the item.
 pub(super) fn list<T: Read<M>, M>(items: &[M], limit: usize, what: &str) -> Result<Vec<T>, BadField> {
     if items.len() > limit {
-        return Err(BadField::new("", format!("names more than {limit} {what}")));
+        return Err(BadField::new("", text!("names more than {most} {what}", limit, what)));
     }
     let read_item =
         |(index, item): (usize, &M)| T::read(item).map_err(|error| error.within(&format!("[{index}]")));

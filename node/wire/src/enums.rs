@@ -8,6 +8,7 @@ use ledger::command::{
 };
 use ledger::decision::{CaseStep, Original, ReleaseCause, UnknownParty};
 use ledger::state::{CaseState, OfferState, Use};
+use proto::text;
 use proto::v1 as pb;
 
 /// Defines the conversion of an enum in both directions. An unknown or missing number is malformed.
@@ -17,7 +18,10 @@ macro_rules! enum_conversions {
             match pb::$kind::try_from(number) {
                 $(Ok(pb::$kind::$name) => Ok($kind::$name),)*
                 Ok(pb::$kind::Unspecified) => Err(BadField::new(field, "is not given")),
-                Err(_) => Err(BadField::new(field, format!("is unknown: {number}"))),
+                Err(_) => Err(BadField::new(field, text!(
+                    "is unknown: {number}",
+                    number
+                ))),
             }
         }
 

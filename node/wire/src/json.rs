@@ -5,6 +5,7 @@ use prost_reflect::{
     DescriptorPool, DeserializeOptions, DynamicMessage, Kind, MessageDescriptor, SerializeOptions,
 };
 use proto::counted::{BATCH_MAX, LIST_MAX};
+use proto::{Text, text};
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use std::collections::HashSet;
@@ -34,7 +35,7 @@ pub struct Malformed {
     /// The field, such as `settle.amount`. Empty if the whole text is not JSON.
     pub field: String,
     /// The problem of the field.
-    pub problem: String,
+    pub problem: Text,
 }
 
 /// Reads and writes messages of one type.
@@ -66,7 +67,7 @@ impl JsonCodec {
     pub fn read<M: Message + Default>(&self, text: &str) -> Result<M, Malformed> {
         self.read_dynamic(text, ListLimiting::Unlimited)?
             .transcode_to()
-            .map_err(|error| Malformed { field: String::new(), problem: error.to_string() })
+            .map_err(|error| Malformed { field: String::new(), problem: error.to_string().into() })
     }
 
     /// Reads a message from an untrusted client. Its lists are limited as in [`proto::counted`].
@@ -120,7 +121,7 @@ impl JsonCodec {
             None => (text, None),
         };
 
-        let mut problem = text.clone();
+        let mut problem = Text::from(&text);
         // A text that ends too early has a path that ends in `?`.
         let mut field = path.trim_end_matches(['?', '.']).to_owned();
         if let Some(name) = first_quoted_word(&text).filter(|_| text.starts_with("unrecognized field name")) {
@@ -133,7 +134,7 @@ impl JsonCodec {
             let names =
                 self.message_type_at(parent).map(|descriptor| field_names(&descriptor)).unwrap_or_default();
             if let Some(suggestion) = nearest(&name, names.iter().map(String::as_str)) {
-                problem = format!("no such field, did you mean {suggestion}?");
+                problem = text!("no such field, did you mean {right}?", suggestion);
             }
         }
 
@@ -141,16 +142,22 @@ impl JsonCodec {
             problem = explanation;
         }
         if field.is_empty() {
+            // This is the parser's only frequent error with a value: that for the second line of an object.
+            if let Some(rest) = problem.strip_prefix("invalid type: string ")
+                && let Some(given) = rest.strip_suffix(", expected a map")
+            {
+                problem = text!("invalid type: string {text}, expected a map", given);
+            }
             problem = match column {
-                Some(column) => format!("not a JSON object: {problem} (column {column})"),
-                None => format!("not a JSON object: {problem}"),
+                Some(column) => text!("not a JSON object: {problem} (column {column})", problem, column),
+                None => text!("not a JSON object: {problem}", problem),
             };
         }
         Malformed { field, problem }
     }
 
     /// Explains which values a field accepts, if the parser's error is about a wrong value or type.
-    fn explain_accepted_values(&self, path: &str, text: &str) -> Option<String> {
+    fn explain_accepted_values(&self, path: &str, text: &str) -> Option<Text> {
         let (parent, name) = path.rsplit_once('.').unwrap_or(("", path));
         let name = name.split('[').next().unwrap_or(name);
         let message_at = self.message_type_at(parent)?;
@@ -161,7 +168,7 @@ impl JsonCodec {
                 let names: Vec<String> = kind.values().map(|value| value.name().to_owned()).collect();
                 let known: Vec<&str> =
                     names.iter().map(String::as_str).filter(|name| !name.ends_with("_UNSPECIFIED")).collect();
-                format!("{given:?} is not one of {}", known.join(", "))
+                text!("{given:?} is not one of {}", given, known.join(", "))
             }
             Kind::Message(kind) if kind.full_name() == "google.protobuf.Timestamp" => {
                 "is not a time, such as \"2026-10-03T09:00:00+08:00\"".into()
@@ -181,7 +188,7 @@ impl JsonCodec {
                     _ => "",
                 };
                 let given = format!("{given}{zeros}");
-                format!("must be in quotes: \"{given}\"")
+                text!("must be in quotes: \"{given}\"", given)
             }
             Kind::String => "must be a text in quotes".into(),
             Kind::Bool => "must be true or false, without quotes".into(),
@@ -228,7 +235,7 @@ fn validate(text: &str, lists: ListLimiting) -> Option<Malformed> {
 struct Validator<'a> {
     /// The path of the current value.
     path: &'a mut Vec<String>,
-    problem: &'a mut Option<String>,
+    problem: &'a mut Option<Text>,
     limit_lists: bool,
 }
 
@@ -272,7 +279,7 @@ impl<'de> Visitor<'de> for Validator<'_> {
         while list.next_element_seed(Validator { path, problem, limit_lists })?.is_some() {
             count += 1;
             if limit_lists && count > limit {
-                *problem = Some(format!("more than {limit} in one message"));
+                *problem = Some(format!("more than {limit} in one message").into());
                 return Err(A::Error::custom("a list is too long"));
             }
         }

@@ -77,6 +77,7 @@ use ledger::{
 };
 use prost_types::Timestamp;
 use proto::v1::{self as pb, caller::Who};
+use proto::{Text, text};
 use text::{Problem, format_area, format_province, format_request_id, format_uuid};
 
 /// The longest signature, in bytes.
@@ -90,12 +91,12 @@ pub struct BadField {
     /// The path of the field: "settle.amount".
     pub field: String,
     /// The problem, as the end of a sentence that begins with the field.
-    pub problem: String,
+    pub problem: Text,
 }
 
 impl BadField {
     /// Creates the error for a field.
-    pub fn new(field: impl Into<String>, problem: impl Into<String>) -> BadField {
+    pub fn new(field: impl Into<String>, problem: impl Into<Text>) -> BadField {
         BadField { field: field.into(), problem: problem.into() }
     }
 
@@ -111,7 +112,7 @@ impl BadField {
 
 impl From<BadField> for tonic::Status {
     fn from(error: BadField) -> tonic::Status {
-        proto::status::bad_field(&error.field, &error.problem)
+        proto::status::bad_field(&error.field, error.problem)
     }
 }
 
@@ -130,7 +131,7 @@ fn required_field<'a, T>(field: &str, part: &'a Option<T>) -> Result<&'a T, BadF
 /// Reads a transaction.
 pub fn transaction_from_proto(transaction: &pb::Transaction) -> Result<Transaction, BadField> {
     if transaction.signature.len() > MAX_SIGNATURE_BYTES {
-        return Err(BadField::new("signature", format!("is longer than {MAX_SIGNATURE_BYTES} bytes")));
+        return Err(BadField::new("signature", text!("is longer than {most} bytes", MAX_SIGNATURE_BYTES)));
     }
     Ok(Transaction {
         request: with_field_name("request_id", text::parse_request_id(&transaction.request_id))?,

@@ -19,6 +19,8 @@ pub fn generate(api: FileDescriptorSet) -> io::Result<Generated> {
     prost_build::Config::new()
         .out_dir(folder.path())
         .bytes(["."])
+        // Few results have one, and every result would be larger by its size.
+        .boxed(".gongji.v1.Result.problem_text")
         // The table of lists is found by the name of the request.
         .enable_type_names()
         .service_generator(Box::new(Services { encoded: encoded.clone() }))

@@ -230,6 +230,7 @@
 ("first", "首笔结果"),
 ("hint", "可行的请求"),
 ("retry_after_ms", "重试等待毫秒数"),
+("problem_text", "问题的模板"),
 ("at_most", "最多"),
 ("missing", "还差"),
 ("earlier", "已有记录"),

@@ -34,6 +34,35 @@ impl ::prost::Name for ReasonText {
         "/gongji.v1.ReasonText".into()
     }
 }
+/// An English sentence with the template and the values from which it was made, so that a program
+/// can translate it. An error whose message has values carries one in the details of its status.
+/// Templates may change with any version, so decide by the reason, and never by a template.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Text {
+    /// The sentence: "node 32000001 was removed".
+    #[prost(string, tag = "1")]
+    pub english: ::prost::alloc::string::String,
+    /// The sentence with a pair of braces for each value: "node {node} was removed". Empty if only the
+    /// sentence is known.
+    #[prost(string, tag = "2")]
+    pub template: ::prost::alloc::string::String,
+    /// The values, in the order of the braces. Each may have a template of its own.
+    #[prost(message, repeated, tag = "3")]
+    pub values: ::prost::alloc::vec::Vec<Text>,
+    /// True for a value that is the same in all languages, such as a number, a name or a path.
+    #[prost(bool, tag = "4")]
+    pub verbatim: bool,
+}
+impl ::prost::Name for Text {
+    const NAME: &'static str = "Text";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Text".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Text".into()
+    }
+}
 /// The reason why a request failed.
 ///
 /// Numbers below 9000 are refusals. A rule of the ledger decides them, and every node gives the same
@@ -4412,6 +4441,9 @@ pub struct Result {
     /// For the reason OVERLOADED: the milliseconds to wait before the transaction is sent again.
     #[prost(uint32, optional, tag = "13")]
     pub retry_after_ms: ::core::option::Option<u32>,
+    /// `problem` with its template, for translation. Absent if it has no values.
+    #[prost(message, optional, boxed, tag = "14")]
+    pub problem_text: ::core::option::Option<::prost::alloc::boxed::Box<Text>>,
 }
 impl ::prost::Name for Result {
     const NAME: &'static str = "Result";
@@ -18790,7 +18822,7 @@ impl ::prost::Name for Margin {
     }
 }
 /// The status of one node.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct NodeStatus {
     /// The node id.
     #[prost(uint64, tag = "1")]
@@ -18889,6 +18921,9 @@ pub struct NodeStatus {
     /// The number of times that it has repaired damage since its start.
     #[prost(uint64, tag = "31")]
     pub repairs: u64,
+    /// The sentences of `trouble` with their templates, for translation. Empty before version 0.8.0.
+    #[prost(message, repeated, tag = "32")]
+    pub notes: ::prost::alloc::vec::Vec<Text>,
 }
 impl ::prost::Name for NodeStatus {
     const NAME: &'static str = "NodeStatus";
@@ -22432,7 +22467,7 @@ impl ::prost::Name for NodeStatusRequest {
     }
 }
 /// The status of a node.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct NodeStatusResponse {
     /// The sender and the receiver.
     #[prost(message, optional, tag = "1")]

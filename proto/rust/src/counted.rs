@@ -87,7 +87,7 @@ fn decode_with_list_limit<T: Message + Name + Default>(bytes: Bytes) -> Result<T
         // Bytes that cannot be read here cannot be decoded, either. The decoder reports the error.
         && let Ok(Some(OverlongList { field, problem })) = find_overlong_list(&bytes, request)
     {
-        return Err(status::bad_field(field, &problem));
+        return Err(status::bad_field(field, problem));
     }
     T::decode(bytes).map_err(|error| Status::internal(error.to_string()))
 }

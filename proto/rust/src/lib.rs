@@ -2,7 +2,7 @@
 //!
 //! The `.proto` files under `gongji/v1` are the reference of the API, and [`v1`] is generated from
 //! them. [`catalogue`] explains every reason for which a request can fail, and [`status`] puts such
-//! a reason into a gRPC status.
+//! a reason into a gRPC status. A [`Text`] is a message for people that can be translated.
 #![deny(missing_docs)]
 
 pub mod amount;
@@ -14,6 +14,9 @@ pub mod encoded;
 pub mod provinces;
 pub mod reference;
 pub mod status;
+pub mod template;
+
+pub use template::Text;
 
 use std::fmt;
 use v1::hint;

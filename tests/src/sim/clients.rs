@@ -88,7 +88,7 @@ impl SimClients {
                     let request = self.trace.history(|history| history.ops[*op].request);
                     (Ok(Outcome::Unknown(request)), "unknown".into())
                 }
-                Err(_) => (Err(Error::NotSent { cause: String::new() }), "not done".into()),
+                Err(_) => (Err(Error::NotSent { cause: "".into() }), "not done".into()),
             };
             note!(self.trace, "op {op} by {node}: {summary}");
             let attempt = Attempt { invoked, returned, reply };

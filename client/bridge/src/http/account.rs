@@ -6,7 +6,7 @@ use crate::error::{Result, unreadable};
 use crate::keeping::millis;
 use crate::ledger::time_of;
 use client::v1::{BookAccount, PostingKind};
-use program::text;
+use proto::text;
 use serde::{Deserialize, Serialize};
 
 /// An application that has not ended.

@@ -6,8 +6,8 @@ use super::store::{AdjustmentConsent, Scan, Store};
 use super::survey::{Reading, read_accounts};
 use crate::error::{BridgeError, Exit, Result};
 use futures::StreamExt;
-use program::text;
 use proto::amount::format_signed;
+use proto::text;
 
 /// What a take-over does if it would change balances in the book.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

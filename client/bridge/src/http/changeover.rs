@@ -16,8 +16,9 @@ use crate::keeping::{
 };
 use crate::request::DEBIT_WINDOW;
 use futures::{StreamExt, TryStreamExt, stream};
-use program::{text, tr};
+use program::tr;
 use proto::amount::format_signed;
+use proto::text;
 use std::time::Duration;
 use tokio::time::sleep;
 

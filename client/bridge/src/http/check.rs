@@ -13,9 +13,10 @@ use crate::settings::{BookSettings, Settings};
 use client::RequestId;
 use client::v1::DeclineReason;
 use futures::future::join_all;
-use program::i18n::Text;
-use program::{text, tr};
+use program::i18n::translate;
+use program::tr;
 use proto::amount::format_signed;
+use proto::{Text, text};
 
 /// The amount that stays frozen during most calls. Like `TEST_AMOUNT_FEN`, it exposes rounding through
 /// floating point.
@@ -38,7 +39,7 @@ pub async fn check(
     }
     if !faults.is_empty() {
         for fault in &faults {
-            print(tr!("WRONG: {}", fault));
+            print(tr!("WRONG: {}", translate(fault)));
         }
         let what = text!("the book has {} faults", faults.len());
         return Err(BridgeError::new(Exit::Differs, what).next(text!("docs/bridge-calls.md has the rules")));

@@ -18,8 +18,9 @@ use crate::ledger::ledger_error;
 use client::Feed;
 use client::v1::DeclineReason;
 use futures::StreamExt;
-use program::{text, tr};
+use program::tr;
 use proto::amount::format_signed;
+use proto::text;
 use std::time::Duration;
 use tokio::time::sleep;
 

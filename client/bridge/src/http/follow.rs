@@ -13,7 +13,7 @@ use crate::monitor::{Progress, poll_ledger};
 use crate::request::debit_deadline;
 use client::v1::event::Kind;
 use client::{Error, Feed, FeedPage, Reason};
-use program::text;
+use proto::text;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;

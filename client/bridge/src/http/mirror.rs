@@ -10,7 +10,7 @@ use crate::ledger::{Ledger, LedgerStatus, ledger_error, time_of};
 use client::FeedPage;
 use client::v1::event::Kind;
 use client::v1::{BookAccount, FeedEvent, JoinUndone, OpenApplication, PersonEnrolled, PersonMoved};
-use program::text;
+use proto::text;
 use std::time::{Duration, Instant};
 
 const COMMIT_INTERVAL: Duration = Duration::from_secs(5);

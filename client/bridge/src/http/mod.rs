@@ -37,7 +37,7 @@ use crate::service::{self, print};
 use crate::settings::{BookSettings, Settings};
 use adjustment::Balances;
 use bridge::Bridge;
-use program::text;
+use proto::text;
 use store::Store;
 
 /// The error for a command or an option that only a book with procedures has.

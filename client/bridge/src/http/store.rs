@@ -9,7 +9,7 @@ use super::parties::Reported;
 use super::version::Position;
 use crate::error::{BridgeError, Exit, Result};
 use program::require_owner;
-use program::text;
+use proto::text;
 use redb::{Database, DatabaseError, ReadableTable, StorageError, Table, TableDefinition, WriteTransaction};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -7,7 +7,7 @@ use super::parties::{Obstacle, Reported};
 use super::store::{Record, Scan, Store, TakeOver};
 use crate::error::{BridgeError, Exit, Result};
 use futures::{Stream, StreamExt, stream};
-use program::text;
+use proto::text;
 use std::pin::pin;
 use std::time::Duration;
 use tokio::time::sleep;

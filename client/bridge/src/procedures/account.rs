@@ -6,7 +6,7 @@
 use super::words::words;
 use crate::call::{Action, reason_name, reason_of};
 use client::v1::DeclineReason;
-use program::text;
+use proto::text;
 
 words! {
     /// The reason why a call has had no answer of the book.

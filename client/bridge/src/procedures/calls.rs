@@ -12,7 +12,7 @@ use crate::call::Action;
 use crate::error::{Result, mask, unreadable};
 use crate::settings::Dialect;
 use client::v1::DeclineReason;
-use program::text;
+use proto::text;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

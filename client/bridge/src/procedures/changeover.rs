@@ -18,7 +18,8 @@ use crate::ledger::LedgerStatus;
 use crate::monitor::Progress;
 use crate::request::DEBIT_WINDOW;
 use futures::{StreamExt, TryStreamExt, stream};
-use program::{text, tr};
+use program::tr;
+use proto::text;
 use tokio::time::sleep;
 
 /// A page of the persons of whom the ledger holds money.

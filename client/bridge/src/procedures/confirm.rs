@@ -7,7 +7,8 @@ use super::store::Batch;
 use crate::call::UNKNOWN_PERSON;
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::{DatabaseSettings, Settings};
-use program::{text, tr};
+use program::tr;
+use proto::text;
 
 /// Lets the calls with a freed id be made. The service finds those that wait in its next round.
 pub async fn confirm_id(settings: &Settings, server: &DatabaseSettings, person: &str) -> Result<String> {

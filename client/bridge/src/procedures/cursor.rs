@@ -9,7 +9,7 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::keeping::millis;
 use crate::ledger::LedgerStatus;
 use crate::settings::Dialect;
-use program::text;
+use proto::text;
 
 /// The version of the tables, and of `gongji_call`.
 pub const VERSION: i64 = 2;

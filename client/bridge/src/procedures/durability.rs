@@ -3,8 +3,7 @@
 use super::database::Connection;
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Dialect;
-use program::i18n::Text;
-use program::text;
+use proto::{Text, text};
 use std::collections::BTreeMap;
 
 /// Whether an asynchronous standby may replace the database. Only the operator knows that.

@@ -12,9 +12,9 @@ use crate::error::{BridgeError, Exit, Result};
 use crate::examination::{self, MIN_BALANCE, TEST_AMOUNT_FEN, TestAccount, unsuitable_account};
 use client::RequestId;
 use client::v1::DeclineReason;
-use program::i18n::Text;
-use program::{text, tr};
+use program::tr;
 use proto::amount::format_signed;
+use proto::{Text, text};
 
 /// The number of binary digits of the largest amount that can be measured. That is more than a million yuan.
 const AMOUNT_BITS: u32 = 27;

@@ -4,7 +4,7 @@ use crate::error::{BridgeError, Exit, Result};
 use crate::ledger;
 use client::v1::FeedEvent;
 use client::{Client, FeedPage};
-use program::text;
+use proto::text;
 use std::time::Instant;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;

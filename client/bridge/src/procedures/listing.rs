@@ -15,7 +15,7 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
 use client::v1::{BookAccount, DebitAccount, DebitReason, FreedId};
 use client::{BookAccounts, RequestId};
-use program::text;
+use proto::text;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 

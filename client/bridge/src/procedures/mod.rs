@@ -48,7 +48,8 @@ use crate::settings::{DatabaseSettings, Settings};
 use changeover::StartingPoint;
 use database::Connection;
 use durability::Failover;
-use program::{text, tr};
+use program::tr;
+use proto::text;
 use std::time::Duration;
 
 /// The timeout of the statements of `init`, which may index and fill large tables.

@@ -6,7 +6,7 @@ use crate::call::{Action, DEBIT_PREFIX, IMPORT_PREFIX, fen, funding_reference};
 use crate::error::{BridgeError, Exit, Result, unreadable};
 use client::v1::event::Kind;
 use client::v1::{DeclineReason, FeedEvent, Posting, PostingKind};
-use program::text;
+use proto::text;
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 

@@ -13,7 +13,7 @@ use crate::error::{BridgeError, Exit, Result, unreadable};
 use crate::ledger::{Ledger, LedgerStatus, ledger_error};
 use client::Error;
 use client::v1::event::Kind;
-use program::text;
+use proto::text;
 use std::time::Duration;
 use tokio::time::timeout;
 

@@ -4,7 +4,7 @@ use super::cursor::{Cursor, VERSION};
 use super::database::{Connection, Parameter};
 use crate::error::{BridgeError, Exit, Result};
 use crate::settings::Dialect;
-use program::text;
+use proto::text;
 
 /// The columns of a table or a view, whose name may begin with a schema. There are none if it does not exist.
 pub async fn columns(database: &mut Connection, name: &str) -> Result<Vec<String>> {

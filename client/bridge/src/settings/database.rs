@@ -3,7 +3,7 @@
 use super::{DEFAULT_TIMEOUT, invalid_setting, read_text};
 use crate::error::{BridgeError, Exit, Result};
 use program::settings::value;
-use program::text;
+use proto::text;
 use serde::Deserialize;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

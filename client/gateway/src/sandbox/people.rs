@@ -229,7 +229,7 @@ mod tests {
     fn a_certificate_without_the_right_to_enrol_is_named_as_the_cause() {
         let code = tonic::Code::PermissionDenied;
         let reason = Some(Reason::CallerNotYours);
-        let error = ignore_refusal(Err(Error::Rejected { code, reason, message: String::new() }));
+        let error = ignore_refusal(Err(Error::Rejected { code, reason, message: "".into() }));
         assert!(matches!(error, Err(GatewayError::Refused { text, .. }) if text.contains("platform")));
     }
 

@@ -1,18 +1,8 @@
-//! Tests of templates, of the choice of the language, and of relayed texts.
+//! Tests of templates, of the choice of the language, and of the texts of nodes.
 
-use super::relayed::{CLAP_TEXTS, CONNECTION, FIELD_ERROR_TEXTS, NODE_FAULT_TEXTS, NODE_NOTE_TEXTS, STATUS};
 use super::*;
-use crate::{text, tr};
-
-#[test]
-fn a_message_keeps_its_english_for_the_log() {
-    in_chinese(|| {
-        let inner = text!("cannot write the output");
-        let outer = text!("error: {}", inner);
-        assert_eq!(outer.to_string(), "错误：无法写出结果");
-        assert_eq!(outer.english(), "error: cannot write the output");
-    });
-}
+use crate::tr;
+use proto::{status, text};
 
 #[test]
 fn a_template_is_filled_with_its_values_as_they_are() {
@@ -46,28 +36,32 @@ fn the_first_place_that_names_a_language_counts() {
 }
 
 #[test]
-fn a_relayed_text_is_matched_with_the_templates_of_its_source() {
-    for (source, english, chinese) in [
-        (CONNECTION, "a.crt: it holds no certificate", "a.crt：其中没有证书"),
-        (CONNECTION, "a.key: it holds no private key, or one with a password", "a.key：其中没有"),
-        (CONNECTION, "a line is not one of a witness policy", "公钥文件"),
-        (FIELD_ERROR_TEXTS, "not a JSON object: key must be a string (column 2)", "半角双引号中（第 2 列）"),
-        (
-            FIELD_ERROR_TEXTS,
-            "not a JSON object: invalid type: string \"caller\", expected a map (column 8)",
-            "写在一行内",
-        ),
-        (FIELD_ERROR_TEXTS, "not a JSON object: expected `,` or `}` (column 8)", "半角逗号"),
-        (STATUS, "node 3 at a:1, its address for other nodes: node 5 answers there", "a:1：应答的是节点 5"),
-        (NODE_NOTE_TEXTS, "clock is 3 days ahead: set it (chronyc makestep)", "时钟快 3 天"),
-        (NODE_FAULT_TEXTS, "ls -la no leader; give an empty directory", "ls -la no leader；请"),
-        (CLAP_TEXTS, "error: unexpected argument 'it is empty' found", "没有 it is empty 这个参数"),
-    ] {
-        let text = in_chinese(|| source.translate(english));
-        assert!(text.contains(chinese), "{text}");
-        assert_eq!(source.translate(english), english);
+fn the_status_of_a_node_arrives_in_chinese_with_its_nested_values() {
+    let clock = text!("{} ahead", text!("{number} days", 3));
+    let sent = status::status(
+        Reason::NotHandedOver,
+        text!("the clock of node {node} is {clock}: set it first", 5, clock),
+    );
+    let received = status::message_of(&sent);
+    assert_eq!(in_chinese(|| translate(&received)), "节点 5 的时钟快 3 天，请先校准");
+    assert_eq!(translate(&received), "the clock of node 5 is 3 days ahead: set it first");
+}
+
+#[test]
+fn a_value_that_looks_like_a_template_stays_as_it_is() {
+    for value in ["it is empty", "node 5 answers there", "{node} {}"] {
+        let text = text!("node {node} is at {known}", 3, value);
+        assert_eq!(in_chinese(|| translate(&text)), format!("节点 3 登记的地址是 {value}"));
     }
-    for other in ["node 5 answers there", "a.crt: something new went wrong"] {
-        assert_eq!(in_chinese(|| NODE_FAULT_TEXTS.translate(other)), other);
+}
+
+#[test]
+fn a_text_with_an_unknown_part_stays_in_english() {
+    let unknown = text!("something new went wrong with {}", text!("it is empty"));
+    let of_old_node = Text::from("node 5 answers there");
+    for text in [text!("error: {}", unknown), text!("error: {}", of_old_node), unknown, of_old_node] {
+        assert_eq!(text, in_chinese(|| translate(&text)));
     }
+    let labelled = text!("database: {}", Text::from("too many clients"));
+    assert_eq!(in_chinese(|| translate(&labelled)), "数据库：too many clients");
 }

@@ -1,10 +1,9 @@
 //! Loads a TLS client's trusted authorities and its own certificate.
 
-use crate::i18n::Text;
-use crate::text;
 use crate::tls::provider;
 use crate::tls::verifier::Verifier;
 use encoding_rs::Encoding;
+use proto::{Text, text};
 use rustls::ClientConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};

@@ -1,11 +1,10 @@
 //! Explains why a TLS handshake has failed, and how to fix it.
 
-use crate::i18n::Text;
-use crate::text;
+use proto::template::causes;
+use proto::{Text, text};
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, InvalidMessage, OtherError};
 use std::error::Error;
-use std::io;
 use x509_parser::time::ASN1Time;
 
 /// The words of tokio-rustls for a connection that ends during the handshake. The error has no type of its
@@ -17,12 +16,7 @@ const NEW_CERTIFICATE_COMMAND: &str = "openssl req -x509 -newkey rsa:2048 -nodes
 
 /// Finds a failure of TLS among an error and its causes, and says what is wrong and what to do.
 pub fn explain(error: &(dyn Error + 'static)) -> Option<Text> {
-    let mut causes = std::iter::successors(Some(error), |&error| match error.downcast_ref::<io::Error>() {
-        // `io::Error::source` skips the error that it wraps, so use `get_ref`.
-        Some(error) => error.get_ref().map(|inner| inner as &(dyn Error + 'static)),
-        None => error.source(),
-    });
-    causes.find_map(|cause| match cause.downcast_ref() {
+    causes(error).find_map(|cause| match cause.downcast_ref() {
         Some(error) => handshake_failure(error),
         None => (cause.to_string() == HANDSHAKE_EOF).then(|| {
             text!("the server has hung up during the handshake: check that it is running, and speaks TLS 1.2 or 1.3 at this port")

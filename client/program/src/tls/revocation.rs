@@ -1,9 +1,8 @@
 //! The revocation lists of the authorities that issue client certificates.
 
-use crate::i18n::Text;
-use crate::text;
 use crate::tls::config::read;
 use client::trust::ListSignature;
+use proto::{Text, text};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
 use std::path::Path;

@@ -1,10 +1,9 @@
 //! The server's end of TLS, towards hospitals and browsers, and the authorities of their client certificates.
 
-use crate::i18n::Text;
-use crate::text;
 use crate::tls::config::{Identity, certificates, no_certificate_message, private_key};
 use crate::tls::revocation::{RevocationList, revocation_key};
 use crate::tls::{provider, provider_without_p384};
+use proto::{Text, text};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, UnixTime};

@@ -2,6 +2,7 @@
 
 use super::Name;
 use super::lists::{DAMAGED_MESSAGE, issued_at, lists_in};
+use proto::{Text, text};
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, TrustAnchor, UnixTime};
 use rustls::{CertificateError, DistinguishedName, OtherError};
@@ -50,14 +51,20 @@ impl Holder {
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct CertificateRefused {
-    message: String,
+    #[source]
+    message: Text,
     /// The coarser reason that TLS can report.
     kind: CertificateError,
 }
 
 impl CertificateRefused {
-    pub(super) fn new(message: impl Into<String>) -> CertificateRefused {
+    pub(super) fn new(message: impl Into<Text>) -> CertificateRefused {
         CertificateRefused { message: message.into(), kind: CertificateError::ApplicationVerificationFailure }
+    }
+
+    /// The reason, with its template.
+    pub fn text(&self) -> &Text {
+        &self.message
     }
 
     /// True if the certificate was revoked.
@@ -99,14 +106,14 @@ impl Authorities {
     }
 
     /// Reads the authorities and the revocation lists from the files of a folder.
-    pub(super) fn of(files: &BTreeMap<String, Vec<u8>>) -> Result<Authorities, String> {
+    pub(super) fn of(files: &BTreeMap<String, Vec<u8>>) -> Result<Authorities, Text> {
         let mut authorities = Authorities::default();
         for (name, bytes) in files {
             authorities.add(name, bytes).map_err(|error| {
                 if error.is::<pem::Error>() {
-                    format!("{name}: {DAMAGED_MESSAGE}")
+                    in_file(name, DAMAGED_MESSAGE)
                 } else {
-                    format!("{name}: {error}")
+                    in_file(name, error.to_string())
                 }
             })?;
         }
@@ -361,8 +368,9 @@ impl Authorities {
                 let trusted = self.national.iter().chain(self.provincial.values().flatten());
                 let trusted: Vec<String> = trusted.map(|anchor| common_name(&anchor.subject)).collect();
                 let issuer = common_name(certificate.issuer());
-                let message = format!(
+                let message = text!(
                     "it was issued by {issuer}; the authorities trusted here are {}",
+                    issuer,
                     trusted.join(", ")
                 );
                 (message, CertificateError::UnknownIssuer)
@@ -372,10 +380,15 @@ impl Authorities {
                 ("it is not valid yet: are the clocks right?".into(), CertificateError::NotValidYet)
             }
             webpki::Error::CertRevoked => ("it was revoked".into(), CertificateError::Revoked),
-            other => (other.to_string(), CertificateError::BadSignature),
+            other => (other.to_string().into(), CertificateError::BadSignature),
         };
         CertificateRefused { message, kind }
     }
+}
+
+/// The problem of a file, with the file's name.
+pub(super) fn in_file(name: &str, problem: impl Into<Text>) -> Text {
+    text!("{}: {}", name, problem.into())
 }
 
 fn lists_any_serial(list: &CertRevocationList<'_>, serials: &[Vec<u8>]) -> bool {
@@ -387,10 +400,12 @@ fn names_of(certificate: &EndEntityCert<'_>, ledger: &str) -> Result<Vec<Name>, 
     let mut names = Vec::new();
     for uri in certificate.valid_uri_names() {
         let (named_ledger, name) = Name::of_uri(uri)
-            .ok_or_else(|| CertificateRefused::new(format!("{uri:?} does not name a ledger")))?;
+            .ok_or_else(|| CertificateRefused::new(text!("{uri:?} does not name a ledger", uri)))?;
         if named_ledger != ledger {
-            return Err(CertificateRefused::new(format!(
-                "it belongs to the ledger {named_ledger:?}, not to {ledger:?}"
+            return Err(CertificateRefused::new(text!(
+                "it belongs to the ledger {of:?}, not to {ledger:?}",
+                named_ledger,
+                ledger
             )));
         }
         names.push(name);
@@ -406,13 +421,13 @@ fn names_of(certificate: &EndEntityCert<'_>, ledger: &str) -> Result<Vec<Name>, 
 }
 
 /// The ledger of a certificate, and its names.
-pub(super) fn own_names(certificate: &CertificateDer<'_>) -> Result<(String, Vec<Name>), String> {
+pub(super) fn own_names(certificate: &CertificateDer<'_>) -> Result<(String, Vec<Name>), Text> {
     let end_entity = EndEntityCert::try_from(certificate).map_err(|error| error.to_string())?;
     let first = end_entity.valid_uri_names().next().and_then(Name::of_uri);
     let ledger = first
         .map(|(ledger, _)| ledger.to_owned())
         .ok_or("it has no name like spiffe://LEDGER/province/32")?;
-    let names = names_of(&end_entity, &ledger).map_err(|error| error.to_string())?;
+    let names = names_of(&end_entity, &ledger).map_err(|refused| refused.message)?;
     Ok((ledger, names))
 }
 
@@ -420,7 +435,7 @@ pub(super) fn own_names(certificate: &CertificateDer<'_>) -> Result<(String, Vec
 ///
 /// # Errors
 /// The text is not a certificate, or names no ledger.
-pub fn ledger_of(pem: &str) -> Result<String, String> {
+pub fn ledger_of(pem: &str) -> Result<String, Text> {
     let certificate = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(|error| error.to_string())?;
     own_names(&certificate).map(|(ledger, _)| ledger)
 }

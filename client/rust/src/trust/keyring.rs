@@ -11,13 +11,14 @@
 //! certificates take effect without a restart. If a file is damaged, does not match its key, or
 //! would lock its owner out, the previous one stays in force.
 
-use super::authorities::{CertificateRefused, own_names};
+use super::authorities::{CertificateRefused, in_file, own_names};
 use super::crypto::provider;
 use super::lists::DAMAGED_MESSAGE;
 use super::lists::{is_revocation_list, lists_in};
 use super::{Authorities, Holder, Job, Name, Office};
 use crate::caller::Caller;
 use crate::error::Error;
+use proto::{Text, text};
 use rustls::SignatureScheme;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
@@ -57,9 +58,9 @@ struct LoadedFiles {
     files: Files,
     keys: Arc<Keys>,
     /// The problem with a file that is ignored.
-    problem: Option<String>,
+    problem: Option<Text>,
     /// The errors of the files that could not be read.
-    read_errors: Vec<String>,
+    read_errors: Vec<Text>,
 }
 
 /// The contents of certificate and key files, by file name.
@@ -170,10 +171,10 @@ impl Keyring {
     /// Another file that is missing or wrong.
     pub fn open_despite_bad_lists(folder: impl Into<PathBuf>) -> Result<Keyring, Error> {
         let folder = folder.into();
-        let read = files_in(&folder).map_err(|error| error.to_string()).and_then(|mut contents| {
+        let read = files_in(&folder).map_err(|error| Text::of(&error)).and_then(|mut contents| {
             if let Some((name, error)) = contents.unreadable.iter().find(|(name, _)| !name.ends_with(".crl"))
             {
-                return Err(format!("{name}: {error}"));
+                return Err(in_file(name, Text::of(error)));
             }
             contents.mark_bad_lists_unreadable(&Files::new());
             Ok(LoadedFiles {
@@ -311,12 +312,12 @@ impl Keyring {
     }
 
     /// The problem with a file that is ignored, if there is one.
-    pub fn trouble(&self) -> Option<String> {
+    pub fn trouble(&self) -> Option<Text> {
         self.troubles().into_iter().next()
     }
 
     /// The problems with all files that are ignored.
-    pub fn troubles(&self) -> Vec<String> {
+    pub fn troubles(&self) -> Vec<Text> {
         let loaded = self.loaded();
         loaded.read_errors.iter().chain(&loaded.problem).cloned().collect()
     }
@@ -342,8 +343,8 @@ impl FolderContents {
         });
     }
 
-    fn errors(&self) -> Vec<String> {
-        self.unreadable.iter().map(|(name, error)| format!("{name}: {error}")).collect()
+    fn errors(&self) -> Vec<Text> {
+        self.unreadable.iter().map(|(name, error)| in_file(name, Text::of(error))).collect()
     }
 }
 
@@ -386,7 +387,7 @@ fn read_private(path: &Path) -> io::Result<Vec<u8>> {
     if path.extension().is_some_and(|extension| extension == "key") {
         use std::os::unix::fs::PermissionsExt;
         if fs::metadata(path)?.permissions().mode() & 0o007 != 0 {
-            let problem = format!("every user can read this private key: chmod 600 {}", path.display());
+            let problem = text!("every user can read this private key: chmod 600 {}", path.display());
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, problem));
         }
     }
@@ -402,22 +403,21 @@ fn strip_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
 }
 
 impl CertificateKeyPair {
-    fn of(file: &str, certificate: &[u8], key: &[u8]) -> Result<CertificateKeyPair, String> {
-        let wrong = |error: &dyn fmt::Display| format!("{file}.crt: {error}");
+    fn of(file: &str, certificate: &[u8], key: &[u8]) -> Result<CertificateKeyPair, Text> {
+        let in_certificate = |problem: Text| in_file(&format!("{file}.crt"), problem);
+        let in_key = |problem: &str| in_file(&format!("{file}.key"), problem);
         let chain = CertificateDer::pem_slice_iter(certificate).collect::<Result<Vec<_>, _>>();
-        let chain = chain.map_err(|_| wrong(&DAMAGED_MESSAGE))?;
-        let first = chain.first().ok_or_else(|| wrong(&"it holds no certificate"))?;
-        let (ledger, names) = own_names(first).map_err(|error| wrong(&error))?;
+        let chain = chain.map_err(|_| in_certificate(DAMAGED_MESSAGE.into()))?;
+        let first = chain.first().ok_or_else(|| in_certificate("it holds no certificate".into()))?;
+        let (ledger, names) = own_names(first).map_err(in_certificate)?;
         let key = PrivateKeyDer::from_pem_slice(key).map_err(|error| match error {
-            pem::Error::NoItemsFound => {
-                format!("{file}.key: it holds no private key, or one with a password")
-            }
-            _ => format!("{file}.key: {DAMAGED_MESSAGE}"),
+            pem::Error::NoItemsFound => in_key("it holds no private key, or one with a password"),
+            _ => in_key(DAMAGED_MESSAGE),
         })?;
         let certified = CertifiedKey::from_der(chain.clone(), key.clone_key(), provider());
         let certified = certified.map_err(|error| match error {
-            rustls::Error::InconsistentKeys(_) => format!("{file}.key does not fit {file}.crt"),
-            _ => format!("{file}.key: it is damaged, or not a key for ECDSA, Ed25519 or RSA"),
+            rustls::Error::InconsistentKeys(_) => text!("{file}.key does not fit {file}.crt", file, file),
+            _ => in_key("it is damaged, or not a key for ECDSA, Ed25519 or RSA"),
         })?;
         let signing_key = certified.key;
         Ok(CertificateKeyPair { file: file.to_owned(), ledger, names, chain, key, signing_key })
@@ -440,7 +440,7 @@ impl CertificateKeyPair {
     }
 
     /// All pairs of certificate and key among the files, or the problem with one.
-    fn all(files: &Files) -> impl Iterator<Item = Result<CertificateKeyPair, String>> {
+    fn all(files: &Files) -> impl Iterator<Item = Result<CertificateKeyPair, Text>> {
         files.iter().filter_map(|(name, certificate)| {
             let file = name.strip_suffix(".crt")?;
             let key = files.get(&format!("{file}.key"))?;
@@ -450,7 +450,7 @@ impl CertificateKeyPair {
 }
 
 impl Keys {
-    fn of(files: &Files) -> Result<Keys, String> {
+    fn of(files: &Files) -> Result<Keys, Text> {
         let authorities = Arc::new(Authorities::of(files)?);
         let pairs =
             CertificateKeyPair::all(files).map(|pair| pair.map(Arc::new)).collect::<Result<Vec<_>, _>>()?;
@@ -468,7 +468,7 @@ impl Keys {
 
     /// Combines these certificates with newer ones from the files, as far as those are valid. Also
     /// returns the problem with one that is not.
-    fn renewed(&self, files: &Files) -> (Keys, Option<String>) {
+    fn renewed(&self, files: &Files) -> (Keys, Option<Text>) {
         let mut read = Vec::new();
         let mut problem = None;
         for pair in CertificateKeyPair::all(files) {
@@ -489,8 +489,9 @@ impl Keys {
                 match locked_out {
                     None => return (Keys::new(authorities, pairs), problem.or(rejected)),
                     Some(refused) => {
-                        problem = Some(format!(
-                            "the new authorities do not accept the certificate in use: {refused}"
+                        problem = Some(text!(
+                            "the new authorities do not accept the certificate in use: {refused}",
+                            refused.text()
                         ));
                     }
                 }
@@ -511,7 +512,7 @@ impl Keys {
         &self,
         read: &[Arc<CertificateKeyPair>],
         authorities: &Authorities,
-    ) -> (Vec<Arc<CertificateKeyPair>>, Option<String>) {
+    ) -> (Vec<Arc<CertificateKeyPair>>, Option<Text>) {
         let mut pairs = self.pairs.clone();
         let mut problem = None;
         for new in read {
@@ -522,10 +523,10 @@ impl Keys {
             let file = &new.file;
             match authorities.own(new) {
                 _ if (&old.ledger, &old.names) != (&new.ledger, &new.names) => {
-                    problem = Some(format!("{file}.crt has other names than before"));
+                    problem = Some(text!("{file}.crt has other names than before", file));
                 }
                 Err(refused) if authorities.own(old).is_ok() => {
-                    problem = Some(format!("{file}.crt: {refused}"))
+                    problem = Some(in_file(&format!("{file}.crt"), refused.text().clone()))
                 }
                 _ => *old = new.clone(),
             }
@@ -563,7 +564,7 @@ impl Authorities {
     /// The file that is missing or wrong.
     pub fn open(folder: impl Into<PathBuf>) -> Result<Authorities, Error> {
         let folder = folder.into();
-        let read = files_in(&folder).map_err(|error| error.to_string());
+        let read = files_in(&folder).map_err(|error| Text::of(&error));
         let authorities = read.and_then(|contents| Authorities::of(&contents.files));
         authorities.map_err(|problem| Error::Certificates { folder, problem })
     }

@@ -4,6 +4,7 @@ use super::authorities::{CertificateRefused, issuer_of};
 use super::crypto::provider;
 use super::{CertificateKeyPair, Checked, Holder, Keyring, Keys, Name, Purpose};
 use hyper_util::rt::TokioIo;
+use proto::{Text, text};
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{verify_tls12_signature, verify_tls13_signature};
@@ -80,10 +81,10 @@ impl PeerVerifier {
             ([Name::Node(_)], None) => Ok(()),
             ([Name::Node(node)], Some(expected)) if *node == expected => Ok(()),
             (names, Some(expected)) => {
-                Err(CertificateRefused::new(format!("{} answers there, not node/{expected}", names[0])))
+                Err(CertificateRefused::new(text!("{} answers there, not node/{wanted}", names[0], expected)))
             }
             (names, None) => {
-                Err(CertificateRefused::new(format!("{} answers there, which is not a node", names[0])))
+                Err(CertificateRefused::new(text!("{} answers there, which is not a node", names[0])))
             }
         }
     }
@@ -221,12 +222,12 @@ pub struct NodeConnector {
 /// Removes the wrapping of the TLS library from the reason why this end refuses the other end's certificate.
 fn unwrap_tls_error(error: io::Error) -> io::Error {
     let reason = match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
-        Some(Error::InvalidCertificate(CertificateError::Other(OtherError(reason)))) => reason.to_string(),
+        Some(Error::InvalidCertificate(CertificateError::Other(OtherError(reason)))) => Text::of(&**reason),
         _ => return error,
     };
     io::Error::new(
         io::ErrorKind::PermissionDenied,
-        format!("the certificate at the other end is refused: {reason}"),
+        text!("the certificate at the other end is refused: {why}", reason),
     )
 }
 
@@ -282,16 +283,21 @@ impl NodeConnector {
             let theirs = theirs.as_deref().and_then(<[_]>::first).map(issuer_of);
             let issuers = match theirs {
                 Some(theirs) if theirs != ours => {
-                    format!(", which was issued by {ours}; its own was issued by {theirs}")
+                    text!(", which was issued by {ours}; its own was issued by {theirs}", ours, theirs)
                 }
-                _ => String::new(),
+                _ => Text::default(),
             };
             let text = match refused.kind() {
-                io::ErrorKind::UnexpectedEof => format!(
+                io::ErrorKind::UnexpectedEof => text!(
                     "the node closed the connection: it has too many, or the port is wrong; nodes have a port for {}.crt, and another one for nodes",
                     pair.file
                 ),
-                _ => format!("the node refuses {}.crt{issuers}: {refused}", pair.file),
+                _ => text!(
+                    "the node refuses {}.crt{issuers}: {refused}",
+                    pair.file,
+                    issuers,
+                    Text::of(&refused)
+                ),
             };
             let is_revoked =
                 tls_error(&refused) == Some(&Error::AlertReceived(AlertDescription::CertificateRevoked));
@@ -307,7 +313,8 @@ impl NodeConnector {
 #[derive(Debug, thiserror::Error)]
 #[error("{text}")]
 struct RefusedByNode {
-    text: String,
+    #[source]
+    text: Text,
     is_revoked: bool,
 }
 

@@ -298,7 +298,7 @@ impl Ledger for FakeNode {
             Some(Ok(mut results)) => {
                 let result = results.pop().expect("one");
                 if result.outcome() == pb::Outcome::Malformed {
-                    return Err(status::bad_field(&result.field, &result.problem));
+                    return Err(status::bad_field(&result.field, result.problem));
                 }
                 Ok(Response::new(pb::SubmitResponse { result: Some(result) }))
             }

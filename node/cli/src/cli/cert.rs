@@ -8,7 +8,7 @@ use crate::show;
 use client::Keyring;
 use client::trust::{Job, Name, Office};
 use node::trust::issue::{self, Authority, DAY, validity_from_now};
-use program::i18n::relayed::CONNECTION;
+use program::i18n::translate;
 use program::require_owner;
 use rustix::fs::Mode;
 use rustix::process::umask;
@@ -257,7 +257,7 @@ fn show_folder(folder: &Path) -> Result<Exit, CliError> {
             }
             Err(refused) => {
                 exit = Exit::NotAllowed;
-                tr!("NOT VALID: {}", CONNECTION.translate(&refused.to_string()))
+                tr!("NOT VALID: {}", translate(refused.text()))
             }
         };
         let ledger = tr!("ledger {}", pair.ledger);

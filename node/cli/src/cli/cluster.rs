@@ -253,7 +253,7 @@ async fn replace(nodes: &Nodes, lost: u64, member: &Member) -> Result<(), CliErr
     let is_member = members.iter().any(|status| status.node == lost);
     if !is_member && members.iter().all(|status| status.node != new) {
         let text = tr!("node {lost} is not a member", lost);
-        return Err(operator.node.call_error("replace")(proto::status::status(Reason::MemberUnknown, &text)));
+        return Err(operator.node.call_error("replace")(proto::status::status(Reason::MemberUnknown, text)));
     }
     let added = operator.add_learner(member).await?;
     show::line(tr!("{} is a member and is catching up", node_label(new)));

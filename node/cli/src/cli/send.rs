@@ -22,7 +22,6 @@ use client::trust::Purpose;
 use client::{Caller, Error, Keyring, Outcome, Prepared, RequestId, v1};
 use flags::Call;
 use node::wire::transaction_types;
-use program::i18n::relayed::FIELD_ERROR_TEXTS;
 use serde_json::Value;
 use std::time::Duration;
 use v1::Reason;
@@ -59,7 +58,7 @@ Each run is a new transaction. If its outcome is unknown, the command prints the
 Amounts are in yuan: 20 means 20.00. `gongji send TYPE --help` lists the fields of a transaction type.";
 
 fn request_id(text: &str) -> Result<RequestId, String> {
-    text.parse().map_err(|_| FIELD_ERROR_TEXTS.translate("is not a UUIDv7"))
+    text.parse().map_err(|_| tr!("is not a UUIDv7"))
 }
 
 /// Runs the command.

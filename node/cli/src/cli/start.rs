@@ -316,7 +316,7 @@ async fn report_progress(progress: &StartProgress) -> std::convert::Infallible {
     let mut reported = String::new();
     let mut reported_at = Instant::now();
     loop {
-        let status = progress.describe();
+        let status = progress.describe().to_string();
         if status != reported || reported_at.elapsed() > START_TIMEOUT_EXTENSION / 10 {
             // Keep starting even if systemd cannot be notified.
             sd_notify::notify(&[

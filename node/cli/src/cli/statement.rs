@@ -58,7 +58,7 @@ pub enum StatementCommand {
 /// Reads a month such as `2026-10` or `2026年10月`.
 pub fn month(text: &str) -> Result<Month, String> {
     let text = spreadsheet::text::parse_month(text).unwrap_or_else(|| text.to_owned());
-    node::wire::month_from_proto("month", &text).map_err(|error| error.problem)
+    node::wire::month_from_proto("month", &text).map_err(|error| error.problem.into())
 }
 
 pub async fn run(command: StatementCommand) -> Result<Exit, CliError> {

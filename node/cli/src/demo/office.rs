@@ -13,6 +13,7 @@ use axum::response::{IntoResponse, Response};
 use client::trust::Name;
 use desk::{Desk, Settings};
 use gateway::PersonKey;
+use program::i18n::translate;
 use program::tls::{Connector, Identity};
 use serde_json::{Value, json};
 use std::net::SocketAddr;
@@ -132,7 +133,7 @@ fn sign_in(folder: &Path, login: &str) -> Result<HttpClient, CliError> {
     let key_file = folder.join(format!("{login}.key"));
     let identity = Identity { cert_file: &cert_file, key_file: &key_file };
     let config = program::tls::client_config(&folder.join("ca.crt"), Some(identity));
-    let config = config.map_err(|error| CliError::new(Exit::InputOutput, error.to_string()))?;
+    let config = config.map_err(|error| CliError::new(Exit::InputOutput, translate(&error)))?;
     Ok(HttpClient::new(Connector::new(Some(Arc::new(config).into()))))
 }
 

@@ -11,6 +11,7 @@ use futures::StreamExt;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
+use program::i18n::translate;
 use program::listener::{self, Accepted};
 use program::tls::{ClientAuthority, Identity, ServerCertificate};
 use std::io;
@@ -63,7 +64,7 @@ struct Port {
 /// Serves for as long as the check runs.
 pub fn spawn(listeners: Vec<TcpListener>, scratch: &Path, line: &Arc<FaultProxy>) -> Result<(), CliError> {
     let file = |name| scratch.join(PROXY_CERTS_DIR).join(name);
-    let unreadable = |cause| CliError::new(Exit::InputOutput, format!("{cause}"));
+    let unreadable = |cause| CliError::new(Exit::InputOutput, translate(&cause));
     let authority = ClientAuthority::read(&file("ca.crt"), None).map_err(unreadable)?;
     let identity = Identity { cert_file: &file("node.crt"), key_file: &file("node.key") };
     let certificate = ServerCertificate::read(identity, &[&authority]).map_err(unreadable)?.with_http2();

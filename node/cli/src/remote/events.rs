@@ -1,7 +1,8 @@
 //! The feed between two log indexes, and the errors of reading the journal.
 
-use crate::cli_error::{CliError, Exit, describe_client_error};
+use crate::cli_error::{CliError, Exit};
 use client::{Client, Error, Feed, FeedPage};
+use program::i18n::translate;
 use std::ops::Range;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -86,7 +87,7 @@ pub fn journal_error(error: &Error, lost: Option<Range<u64>>) -> CliError {
         }
         Error::Rejected { .. } | Error::Malformed { .. } => error.clone().into(),
         error => CliError::new(Exit::Unreachable, tr!("the journal cannot be read any further"))
-            .because(describe_client_error(error))
+            .because(translate(&error.text()))
             .next("gongji status"),
     }
 }

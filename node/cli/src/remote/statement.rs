@@ -57,9 +57,9 @@ fn month_closing_error(month: &str) -> CliError {
 /// Converts a call's error. A refusal names the node, as in all commands that ask a single node.
 fn call_error(node: &Connection, error: client::Error) -> CliError {
     let status = match error {
-        client::Error::Rejected { reason: Some(reason), message, .. } => status::status(reason, &message),
+        client::Error::Rejected { reason: Some(reason), message, .. } => status::status(reason, message),
         client::Error::Rejected { code, message, .. } => Status::new(code, message),
-        client::Error::Malformed { field, problem } => status::bad_field(&field, &problem),
+        client::Error::Malformed { field, problem } => status::bad_field(&field, problem),
         error => return error.into(),
     };
     node.call_error(STEP_NAME)(status)

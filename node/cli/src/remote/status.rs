@@ -6,7 +6,7 @@ use crate::cli_error::Exit;
 use crate::show;
 use comfy_table::Cell;
 use node::raft::clocks;
-use program::i18n::relayed::{NODE_NOTE_TEXTS, TIME};
+use program::i18n::translate;
 use proto::provinces::{node_label, province};
 use proto::v1;
 use std::cmp::Reverse;
@@ -71,7 +71,7 @@ pub fn render(status: &v1::StatusResponse) -> String {
         ));
     }
     if let Some(ahead_ms) = ledger_ahead_ms(status).filter(|ahead_ms| clocks::is_skewed(*ahead_ms)) {
-        let ahead = TIME.translate(&clocks::describe_skew(ahead_ms));
+        let ahead = translate(&clocks::describe_skew(ahead_ms));
         lines.push(tr!(
             "ledger time is {ahead} of the time of day; next: read \"Clocks\" in docs/operation.md",
             ahead
@@ -106,7 +106,7 @@ fn describe_versions(status: &v1::StatusResponse) -> Vec<String> {
 /// Describes the settings of the autopilot, or says that it is off.
 pub fn describe_autopilot(settings: Option<&v1::Autopilot>) -> String {
     let Some(settings) = settings else { return tr!("the autopilot is off") };
-    let time = |ms| TIME.translate(&clocks::describe_duration(ms));
+    let time = |ms| translate(&clocks::describe_duration(ms));
     let list = |nodes: &[v1::EligibleNode]| {
         nodes.iter().map(|eligible| eligible.node.to_string()).collect::<Vec<_>>().join(", ")
     };
@@ -249,9 +249,8 @@ pub fn nodes(status: &v1::StatusResponse) -> String {
         let number = |value: u64| if up { show::number(value) } else { show::number("–") };
         let area =
             province(node.node / proto::provinces::NODE_IDS_PER_PROVINCE).map_or("", |province| province.zh);
-        let note = node.trouble.split_whitespace().collect::<Vec<_>>().join(" ");
-        let mut note =
-            note.split("; ").map(|note| NODE_NOTE_TEXTS.translate(note)).collect::<Vec<_>>().join(&tr!("; "));
+        let note = node.trouble_notes().iter().map(translate).collect::<Vec<_>>().join(&tr!("; "));
+        let mut note = note.split_whitespace().collect::<Vec<_>>().join(" ");
         if note.is_empty() && up && node.digest_index != 0 && node.digest_index != node.applied_index {
             note = tr!("digest at {}", node.digest_index);
         }
@@ -389,6 +388,15 @@ mod tests {
             "{old}: on 11000001, 41000001\ngongji 0.3.0, commit 5f1c09ab, knows rule level 4: on 32000001"
         );
         assert!(render(&status).contains(&both), "{}", render(&status));
+    }
+
+    #[test]
+    fn each_note_of_a_node_is_translated_by_itself() {
+        let mut status = status();
+        let clock = proto::text!("clock is {}: set it (chronyc makestep)", clocks::describe_skew(-90_000));
+        status.nodes[2].prepend_notes([clock]);
+        let shown = program::i18n::in_chinese(|| nodes(&status));
+        assert!(shown.contains("时钟慢 90 秒，请校准（chronyc makestep）；connection refused"), "{shown}");
     }
 
     #[test]

@@ -15,6 +15,7 @@ use crate::raft::types::panicked_version;
 use crate::trust::revocations::copy_revocation_lists;
 use host::fault::Fault;
 use ledger::Stamp;
+use proto::text;
 use state::salvage::SalvagedSnapshot;
 use state::{Entry, Gap, LogId, SalvagedEntry, SalvagedJournals, State, StateSettings};
 use std::path::{Path, PathBuf};
@@ -202,12 +203,15 @@ fn recover_into(
 fn check_archives(founder: &Founder, cluster: &str, last: u64) -> Result<(), Fault> {
     match founder.archived.as_ref().map(|archived| archived.get(cluster)) {
         Some(None) => {
-            let what = format!("the folder of the backups has no file of cluster {cluster}");
+            let what = text!("the folder of the backups has no file of cluster {cluster}", cluster);
             Err(Fault::config(what, "--log with the folder of the backup service"))
         }
         Some(Some(archived)) if *archived > last => {
-            let what =
-                format!("the backups reach log index {archived}, and the data directories only {last}");
+            let what = text!(
+                "the backups reach log index {archived}, and the data directories only {last}",
+                archived,
+                last
+            );
             Err(Fault::config(what, "gongji restore, with the folder of the backups in --from"))
         }
         _ => Ok(()),
@@ -217,7 +221,7 @@ fn check_archives(founder: &Founder, cluster: &str, last: u64) -> Result<(), Fau
 /// Reads an entry that is to be left out. `applied` is the last one that a node is known to have applied.
 fn unapplied_entry(logs: &[&SalvagedLog], index: u64, applied: u64) -> Result<Entry, Fault> {
     if index <= applied {
-        let what = format!("a node has applied entry {index}, so it may have been acknowledged");
+        let what = text!("a node has applied entry {index}, so it may have been acknowledged", index);
         return Err(Fault::config(
             what,
             "check the index; if it is right, start all nodes with the version of that node",
@@ -225,7 +229,7 @@ fn unapplied_entry(logs: &[&SalvagedLog], index: u64, applied: u64) -> Result<En
     }
     let Some(entry) = SalvagedLog::most_advanced_entry_at(logs, index) else {
         let hint = "check the index, and give the directory of a node that has stopped at this entry";
-        return Err(Fault::config(format!("no log has entry {index}"), hint));
+        return Err(Fault::config(text!("no log has entry {index}", index), hint));
     };
     Ok(Entry { log: entry.id, membership: None, batch: entry.batch()? })
 }
@@ -240,7 +244,7 @@ fn confirm_panic(state: State, entry: Entry) -> Result<(), Fault> {
         Err(Fault::Panicked { .. }) => Ok(()),
         Err(fault) => Err(fault),
         Ok(_) => {
-            let what = format!("this version can apply entry {index}, so it may have been acknowledged");
+            let what = text!("this version can apply entry {index}, so it may have been acknowledged", index);
             Err(Fault::config(what, "check the index; if it is right, start all nodes with this version"))
         }
     }

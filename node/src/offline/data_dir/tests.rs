@@ -160,7 +160,7 @@ fn fuzz_version() {
                 fuzz::Decoded::Equivalent(format!("format {format}\nnode {node}\n{own}{cluster}").into())
             }
             Ok(None) => panic!("it is there"),
-            Err(Fault::Corrupt { what, .. }) => fuzz::Decoded::Refused(what),
+            Err(Fault::Corrupt { what, .. }) => fuzz::Decoded::Refused(what.into()),
             Err(other) => panic!("damage is called something else: {other}"),
         }
     });

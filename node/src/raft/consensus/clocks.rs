@@ -13,6 +13,7 @@ use crate::raft::types::{Member, NodeId};
 use host::clock::Clock;
 use ledger::Stamp;
 use parking_lot::Mutex;
+use proto::{Text, text};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -333,24 +334,27 @@ impl Consensus {
 }
 
 /// Describes the skew of a clock: `3 days ahead`.
-pub fn describe_skew(skew_ms: i64) -> String {
-    let direction = if skew_ms < 0 { "behind" } else { "ahead" };
-    format!("{} {direction}", describe_duration(skew_ms.unsigned_abs()))
+pub fn describe_skew(skew_ms: i64) -> Text {
+    let duration = describe_duration(skew_ms.unsigned_abs());
+    if skew_ms < 0 { text!("{} behind", duration) } else { text!("{} ahead", duration) }
 }
 
 /// Describes a number of milliseconds: `3 days`.
-pub fn describe_duration(ms: u64) -> String {
+pub fn describe_duration(ms: u64) -> Text {
     const SECOND_MS: u64 = 1_000;
     const MINUTE_MS: u64 = 60 * SECOND_MS;
     const HOUR_MS: u64 = 60 * MINUTE_MS;
     const DAY_MS: u64 = 24 * HOUR_MS;
 
     // The largest unit that fits at least twice is used.
-    let larger_units = [(DAY_MS, "day"), (HOUR_MS, "hour"), (MINUTE_MS, "minute")];
-    let (unit_ms, unit) =
-        larger_units.into_iter().find(|(unit_ms, _)| ms >= 2 * unit_ms).unwrap_or((SECOND_MS, "second"));
-    let number = (ms + unit_ms / 2) / unit_ms;
-    format!("{number} {unit}{}", if number == 1 { "" } else { "s" })
+    let rounded = |unit_ms: u64| (ms + unit_ms / 2) / unit_ms;
+    match ms {
+        _ if ms >= 2 * DAY_MS => text!("{number} days", rounded(DAY_MS)),
+        _ if ms >= 2 * HOUR_MS => text!("{number} hours", rounded(HOUR_MS)),
+        _ if ms >= 2 * MINUTE_MS => text!("{number} minutes", rounded(MINUTE_MS)),
+        _ if rounded(SECOND_MS) == 1 => text!("1 second"),
+        _ => text!("{number} seconds", rounded(SECOND_MS)),
+    }
 }
 
 #[cfg(test)]

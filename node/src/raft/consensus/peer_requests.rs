@@ -26,7 +26,7 @@ impl From<InvalidData> for Status {
 
 /// The error after this node's consensus has stopped.
 fn stopped(error: impl ToString) -> Status {
-    status::status(Reason::NodeStopping, &error.to_string())
+    status::status(Reason::NodeStopping, error.to_string())
 }
 
 /// Wakes the election timer when a leader's stream has ended, for whatever reason.

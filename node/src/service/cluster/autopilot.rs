@@ -4,6 +4,7 @@ use super::ClusterService;
 use super::members::{ChangeRequest, membership_changing_error, unknown_member};
 use crate::autopilot::{AutopilotSettings, MIN_RULE_LEVEL, with_settings};
 use proto::status;
+use proto::text;
 use proto::v1::{self as pb, Reason};
 use tonic::Status;
 
@@ -44,10 +45,11 @@ impl ClusterService {
         if self.shared.state.rule_level() >= MIN_RULE_LEVEL {
             return Ok(());
         }
-        let message = format!(
-            "the autopilot needs the rules of level {MIN_RULE_LEVEL}: upgrade all nodes, then gongji upgrade finalize"
+        let message = text!(
+            "the autopilot needs the rules of level {level}: upgrade all nodes, then gongji upgrade finalize",
+            MIN_RULE_LEVEL
         );
-        Err(status::status(Reason::MemberTooOld, &message))
+        Err(status::status(Reason::MemberTooOld, message))
     }
 }
 

@@ -14,6 +14,7 @@ use ledger::Province;
 use proto::provinces::NODE_IDS_PER_PROVINCE;
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use proto::{Text, text};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -80,12 +81,15 @@ impl ClusterService {
                 raft_status.membership.map_or(0, |at| at.index)
             }
             Some(existing) => {
-                let message = format!("node {node} is at {existing}");
-                return Err(status::status(Reason::MemberElsewhere, &message));
+                let message = text!("node {node} is at {known}", node, existing);
+                return Err(status::status(Reason::MemberElsewhere, message));
             }
             None => {
                 if self.removed_members(&raft_status).await?.contains(&node) {
-                    return Err(status::status(Reason::MemberRemoved, &format!("node {node} was removed")));
+                    return Err(status::status(
+                        Reason::MemberRemoved,
+                        text!("node {node} was removed", node),
+                    ));
                 }
                 let member = self.identify_member(node, member).await?;
                 self.join_peer(node, &member).await?;
@@ -144,8 +148,8 @@ impl ClusterService {
     ) -> Result<Member, Status> {
         let member = self.identify_member(node, member).await?;
         if member.instance != existing.instance {
-            let message = format!("node {node} at {member} has another data directory");
-            return Err(status::status(Reason::WrongInstance, &message));
+            let message = text!("node {node} at {member} has another data directory", node, member);
+            return Err(status::status(Reason::WrongInstance, message));
         }
         Ok(Member { eligibility: existing.eligibility, ..member })
     }
@@ -153,22 +157,26 @@ impl ClusterService {
     /// Asks a node for its id and the id of its data directory, at its address for clients. Returns its entry
     /// for the membership.
     pub(super) async fn identify_member(&self, node: NodeId, member: Member) -> Result<Member, Status> {
-        let absent = |reason: &str| {
-            let message = format!("node {node} at {}, its address for clients: {reason}", member.api);
-            status::status(Reason::MemberAbsent, &message)
+        let absent = |reason: Text| {
+            let message =
+                text!("node {node} at {}, its address for clients: {why}", node, member.api, reason);
+            status::status(Reason::MemberAbsent, message)
         };
         let call = async { self.node_client(node, &member)?.server_info(pb::ServerInfoRequest {}).await };
         let info = tokio::time::timeout(STATUS_TIMEOUT * 2, call).await;
-        let info = info.map_err(|_| absent("no answer"))?.map_err(|status| absent(status.message()))?;
+        let info = info
+            .map_err(|_| absent("no answer".into()))?
+            .map_err(|status| absent(status::message_of(&status)))?;
         let info = info.into_inner();
         if info.node != node {
-            return Err(absent(&format!("node {} answers there", info.node)));
+            return Err(absent(text!("node {} answers there", info.node)));
         }
         if !info.cluster.is_empty() && info.cluster != self.shared.cluster_id_text() {
-            let message = format!("node {node} belongs to cluster {}", info.cluster);
-            return Err(status::status(Reason::WrongCluster, &message));
+            let message = text!("node {node} belongs to cluster {}", node, info.cluster);
+            return Err(status::status(Reason::WrongCluster, message));
         }
-        let instance = info.instance.as_ref().try_into().map_err(|_| absent("it is of an older version"))?;
+        let instance =
+            info.instance.as_ref().try_into().map_err(|_| absent("it is of an older version".into()))?;
         Ok(Member { instance, ..member })
     }
 
@@ -177,9 +185,13 @@ impl ClusterService {
     /// snapshot.
     pub(super) async fn join_peer(&self, node: NodeId, member: &Member) -> Result<(), Status> {
         let absent = |reason: Status| {
-            let message =
-                format!("node {node} at {}, its address for other nodes: {}", member.peer, reason.message());
-            status::status(Reason::MemberAbsent, &message)
+            let message = text!(
+                "node {node} at {}, its address for other nodes: {why}",
+                node,
+                member.peer,
+                status::message_of(&reason)
+            );
+            status::status(Reason::MemberAbsent, message)
         };
         let ask = || {
             self.shared.peers.fetch_status_at(
@@ -204,10 +216,13 @@ impl ClusterService {
         if let Some(pb::NodeStatus { known_rule_level: known, .. }) = response.status
             && known < active_level
         {
-            let message = format!(
-                "node {node} knows the rules up to level {known}, and the ledger needs level {active_level}: upgrade its program first"
+            let message = text!(
+                "node {node} knows the rules up to level {known}, and the ledger needs level {in_force}: upgrade its program first",
+                node,
+                known,
+                active_level
             );
-            return Err(status::status(Reason::MemberTooOld, &message));
+            return Err(status::status(Reason::MemberTooOld, message));
         }
         revocations::send(&self.shared, node, member).await.map_err(absent)
     }
@@ -234,8 +249,9 @@ impl ClusterService {
         let raft_status = self.wait_for_status(node, |raft_status| raft_status.is_caught_up(node)).await?;
         if !raft_status.is_caught_up(node) {
             let matched = raft_status.matched.get(&node).copied().unwrap_or(0);
-            let message = format!("node {node} has {matched} of {} entries", raft_status.last_log);
-            return Err(status::status(Reason::LearnerBehind, &message));
+            let message =
+                text!("node {node} has {matched} of {} entries", node, matched, raft_status.last_log);
+            return Err(status::status(Reason::LearnerBehind, message));
         }
         let promoted = self.shared.consensus.promote(node, &raft_status);
         let index = self.commit_change(promoted, node, "is now a voter", &operator).await?;
@@ -256,21 +272,31 @@ impl ClusterService {
                 && check_quorum(raft_status, &remaining_voters(raft_status)).is_ok()
         };
         let raft_status = self.wait_for_status(node, keeps_quorum).await?;
-        for (when, voters) in
-            [("current", &raft_status.voters), ("remaining", &remaining_voters(&raft_status))]
+        if let Err(QuorumShortfall { up, count, needed }) = check_quorum(&raft_status, &raft_status.voters) {
+            let message = text!(
+                "only {up} of the {count} current voters answer and keep up; {needed} must",
+                up,
+                count,
+                needed
+            );
+            return Err(status::status(Reason::QuorumAtRisk, message));
+        }
+        if let Err(QuorumShortfall { up, count, needed }) =
+            check_quorum(&raft_status, &remaining_voters(&raft_status))
         {
-            if let Err(QuorumShortfall { up, needed }) = check_quorum(&raft_status, voters) {
-                let count = voters.len();
-                let message =
-                    format!("only {up} of the {count} {when} voters answer and keep up; {needed} must");
-                return Err(status::status(Reason::QuorumAtRisk, &message));
-            }
+            let message = text!(
+                "only {up} of the {count} remaining voters answer and keep up; {needed} must",
+                up,
+                count,
+                needed
+            );
+            return Err(status::status(Reason::QuorumAtRisk, message));
         }
 
         // A leader does not demote itself. It transfers the leadership, and redirects the operator.
         if node == raft_status.node && raft_status.voters.contains(&node) {
             let next = self.shared.consensus.transfer_leadership(None, HAND_OVER_TIMEOUT).await;
-            let next = next.map_err(|reason| not_handed_over_error(&reason))?;
+            let next = next.map_err(not_handed_over_error)?;
             return Err(self.redirect_to_leader(next, raft_status.members.get(&next)));
         }
         let demoted = self.shared.consensus.demote(node, &raft_status);
@@ -292,8 +318,8 @@ impl ClusterService {
             return Ok(pb::RemoveResponse { index: raft_status.membership.map_or(0, |at| at.index) });
         }
         if raft_status.voters.contains(&node) {
-            let message = format!("node {0} votes: gongji cluster demote {0} first", node);
-            return Err(status::status(Reason::MemberUnknown, &message));
+            let message = text!("node {node} votes: gongji cluster demote {node} first", node, node);
+            return Err(status::status(Reason::MemberUnknown, message));
         }
         let removed = self.shared.consensus.remove(node, &raft_status);
         Ok(pb::RemoveResponse { index: self.commit_change(removed, node, "removed", &operator).await? })
@@ -310,7 +336,7 @@ impl ClusterService {
         if let Some(node) = to
             && !raft_status.voters.contains(&node)
         {
-            return Err(status::status(Reason::MemberUnknown, &format!("node {node} does not vote")));
+            return Err(status::status(Reason::MemberUnknown, text!("node {node} does not vote", node)));
         }
         if to == Some(raft_status.node) {
             return Ok(pb::HandOverResponse { leader: raft_status.node });
@@ -326,10 +352,14 @@ impl ClusterService {
         {
             // With a skewed clock, it would step down at once.
             let clock = describe_skew(skew_ms);
-            return Err(not_handed_over_error(&format!("the clock of node {node} is {clock}: set it first")));
+            return Err(not_handed_over_error(text!(
+                "the clock of node {node} is {clock}: set it first",
+                node,
+                clock
+            )));
         }
         let handed_over = self.shared.consensus.transfer_leadership(to, HAND_OVER_TIMEOUT).await;
-        Ok(pb::HandOverResponse { leader: handed_over.map_err(|reason| not_handed_over_error(&reason))? })
+        Ok(pb::HandOverResponse { leader: handed_over.map_err(not_handed_over_error)? })
     }
 
     /// Returns the Raft status for a change of a member. Waits a moment until `condition` is true, because a
@@ -365,8 +395,8 @@ impl ClusterService {
     /// The status that sends an operator's client to the leader.
     fn redirect_to_leader(&self, leader: NodeId, member: Option<&Member>) -> Status {
         let address = member.map(|member| self.shared.pool.resolve(leader, member).api).unwrap_or_default();
-        let message = format!("node {leader} leads, at {address}");
-        status::with_metadata(Reason::AskLeader, &message, &[("leader", &address)])
+        let message = text!("node {leader} leads, at {address}", leader, address);
+        status::with_metadata(Reason::AskLeader, message, &[("leader", &address)])
     }
 
     /// Creates a client for a node. Calls fail if another node answers at its address.
@@ -381,12 +411,13 @@ impl ClusterService {
 fn check_quorum(raft_status: &RaftStatus, voters: &BTreeSet<NodeId>) -> Result<(), QuorumShortfall> {
     let up = voters.iter().filter(|voter| raft_status.is_caught_up(**voter)).count();
     let needed = voters.len() / 2 + 1;
-    if up >= needed { Ok(()) } else { Err(QuorumShortfall { up, needed }) }
+    if up >= needed { Ok(()) } else { Err(QuorumShortfall { up, count: voters.len(), needed }) }
 }
 
-/// The number of voters that are responsive and caught up, and the larger number that a quorum needs.
+/// The number of voters that are responsive and caught up, of all voters, and of those that a quorum needs.
 struct QuorumShortfall {
     up: usize,
+    count: usize,
     needed: usize,
 }
 
@@ -394,12 +425,12 @@ pub(super) fn membership_changing_error(error: &str) -> Status {
     status::status(Reason::MembershipChanging, error)
 }
 
-fn not_handed_over_error(reason: &str) -> Status {
+fn not_handed_over_error(reason: impl Into<Text>) -> Status {
     status::status(Reason::NotHandedOver, reason)
 }
 
 pub(super) fn unknown_member(node: NodeId) -> Status {
-    status::status(Reason::MemberUnknown, &format!("node {node} is not a member"))
+    status::status(Reason::MemberUnknown, text!("node {node} is not a member", node))
 }
 
 fn member_from_proto(field: &str, member: Option<&pb::Member>) -> Result<(NodeId, Member), Status> {

@@ -154,7 +154,7 @@ pub(super) async fn fetch_from_leader(
     members: &[u8],
 ) -> Result<(IncomingSnapshot, Snapshot), Status> {
     let members: Vec<(NodeId, Member)> =
-        codec::decode(members).map_err(|error| status::bad_field("members", &error.to_string()))?;
+        codec::decode(members).map_err(|error| status::bad_field("members", error.to_string()))?;
     let state = shared.state.clone();
     let path = list.clone();
     let opened =

@@ -103,7 +103,7 @@ pub(super) async fn serve_parts(
 /// Decodes the ids of the requested parts, up to the limit for one response.
 pub(in crate::service) fn wanted_parts(request: &pb::GetPartsRequest) -> Result<Vec<PartId>, Status> {
     let mut wanted: Vec<PartId> =
-        codec::decode(&request.wanted).map_err(|error| status::bad_field("wanted", &error.to_string()))?;
+        codec::decode(&request.wanted).map_err(|error| status::bad_field("wanted", error.to_string()))?;
     wanted.truncate(MAX_PART_NAMES);
     Ok(wanted)
 }

@@ -28,7 +28,7 @@ impl QueryCall<'_> {
             message.request_id = wire::request_id_to_proto(clock::request_id(now));
         }
         let transaction = parse_client_transaction(&message)
-            .map_err(|error| status::bad_field(&format!("transaction.{}", error.field), &error.problem))?;
+            .map_err(|error| status::bad_field(&format!("transaction.{}", error.field), error.problem))?;
         let checked = authorize_transaction(self.shared, self.viewer.identity(), &transaction).await?;
         self.wait_until_fresh(request.consistency.as_ref()).await?;
         let outcome = self.shared.state.dry_run(self.attempt, now, &transaction).map_err(fault_status)?;

@@ -113,7 +113,7 @@ pub(super) fn error_to_json(status: &Status) -> (StatusCode, Value) {
         if let Some((field, description)) = status::field_of(status) {
             details.push(json!({
                 "@type": "type.googleapis.com/google.rpc.BadRequest",
-                "fieldViolations": [{"field": field, "description": description}],
+                "fieldViolations": [{"field": field, "description": description.as_str()}],
             }));
         }
         error["details"] = details.into();

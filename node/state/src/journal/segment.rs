@@ -239,7 +239,7 @@ pub(crate) fn corrupt(place: impl Display, what: impl Into<String>, dir: &Path) 
         dir.display(),
         quarantine.display()
     );
-    Fault::corrupt(place, what, hint)
+    Fault::corrupt(place, what.into(), hint)
 }
 
 /// Adds a gap. If it touches the last one, they become one.

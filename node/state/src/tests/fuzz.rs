@@ -14,7 +14,9 @@ fn format<'a>(name: &'static str, test: &'static str, samples: Vec<Vec<u8>>) -> 
 fn read<T>(result: Result<T, Fault>, again: impl FnOnce(T) -> Decoded) -> Decoded {
     match result {
         Ok(value) => again(value),
-        Err(Fault::Corrupt { what, .. } | Fault::WrongDirectory { what, .. }) => Decoded::Refused(what),
+        Err(Fault::Corrupt { what, .. } | Fault::WrongDirectory { what, .. }) => {
+            Decoded::Refused(what.into())
+        }
         Err(fault) => panic!("damage is called something else: {fault}"),
     }
 }

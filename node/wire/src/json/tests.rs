@@ -95,7 +95,7 @@ fn fuzz_json() {
             Ok(transaction) => {
                 fuzz::Decoded::Equivalent(codec.write_compact(&transaction).to_string().into())
             }
-            Err(malformed) => fuzz::Decoded::Refused(malformed.problem),
+            Err(malformed) => fuzz::Decoded::Refused(malformed.problem.into()),
         }
     });
 }

@@ -25,7 +25,7 @@ fn problem(change: impl FnOnce(&mut pb::Transaction)) -> (String, String) {
     let mut transaction = good();
     change(&mut transaction);
     let error = transaction_from_proto(&transaction).expect_err("malformed");
-    (error.field, error.problem)
+    (error.field, error.problem.into())
 }
 
 fn with(call: PbCall) -> (String, String) {

@@ -221,7 +221,7 @@ mod tests {
         }
         let path = "/d".into();
         let what = "it is a copy".into();
-        let hint = String::new();
+        let hint = "".into();
         let copy = Fault::WrongDirectory { path, what, hint };
         let lost = Damage { lost_data: true, ..none };
         assert!(is_explained(&copy, lost) && is_explained(&copy, flipped));

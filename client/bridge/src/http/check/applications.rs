@@ -5,7 +5,8 @@ use crate::call::Action;
 use crate::error::Result;
 use crate::http::book::{Call, Decision};
 use client::v1::DeclineReason;
-use program::{text, tr};
+use program::tr;
+use proto::text;
 
 const BELOW_FLOOR: Decision = Decision::Refused(DeclineReason::BelowFloor);
 

@@ -14,9 +14,7 @@ use crate::settings::{DatabaseSettings, Dialect, invalid_setting};
 use mysql::{MysqlCanceller, MysqlDriver};
 use postgresql::PostgresqlDriver;
 use postgresql_cancel::PostgresqlCanceller;
-use program::i18n::Text;
-use program::text;
-use std::fmt::Display;
+use proto::{Text, text};
 use std::time::Duration;
 
 /// The timeout of an attempt to cancel a statement. It is short, because the server may be the one that
@@ -85,7 +83,8 @@ pub struct Connection {
     timeout: Duration,
 }
 
-fn database_error(cause: impl Display) -> BridgeError {
+fn database_error(cause: impl Into<Text>) -> BridgeError {
+    let cause: Text = cause.into();
     BridgeError::new(Exit::InputOutput, text!("database: {}", cause))
 }
 

@@ -9,7 +9,7 @@ use crate::error::Result;
 use crate::settings::DatabaseSettings;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, Error, Opts, OptsBuilder, Params, Value};
-use program::text;
+use proto::text;
 use rustls::ClientConfig;
 use std::sync::Arc;
 use tokio::task::AbortHandle;

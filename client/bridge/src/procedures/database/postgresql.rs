@@ -10,7 +10,7 @@ use super::{
 };
 use crate::error::{BridgeError, Result, with_causes};
 use crate::settings::DatabaseSettings;
-use program::text;
+use proto::text;
 use rustls::ClientConfig;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};

@@ -4,7 +4,7 @@
 use super::{Connection, Parameter, Row, database_error};
 use crate::error::Result;
 use crate::settings::Dialect;
-use program::text;
+use proto::text;
 use serde_json::Value;
 
 /// The size of a batch of rows at which its statement is sent. Servers take at least 16 MiB by default.

@@ -6,7 +6,7 @@ use crate::show::format_stamp;
 use client::{Caller, Decision, Entry, Outcome, Refused, v1};
 use ledger::Stamp;
 use node::wire::json::Malformed;
-use program::i18n::relayed::FIELD_ERROR_TEXTS;
+use program::i18n::translate;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -178,7 +178,7 @@ impl From<CliError> for LineError {
 
 /// A field that is missing or malformed.
 pub fn malformed(field: &str) -> Malformed {
-    Malformed { field: field.into(), problem: tr!("is missing or malformed") }
+    Malformed { field: field.into(), problem: proto::text!("is missing or malformed") }
 }
 
 /// Verifies an export, and returns its check line. Refuses an export by party, which lacks the complete
@@ -225,7 +225,7 @@ pub fn read<E: Into<LineError>>(
         }
         visit(line).map_err(|error| match error.into() {
             LineError::Malformed(cause) => {
-                not_an_export(format!("{} {}", cause.field, FIELD_ERROR_TEXTS.translate(&cause.problem)))
+                not_an_export(format!("{} {}", cause.field, translate(&cause.problem)))
             }
             LineError::Other(error) => error,
         })?;

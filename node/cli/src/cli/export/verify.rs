@@ -8,8 +8,9 @@ use client::proof::tree::TreeHash;
 use client::proof::{check_seal, may_sign_call, transaction_hash};
 use client::trust::{Authorities, Holder, ledger_of};
 use node::wire::json::Malformed;
-use program::i18n::relayed::CONNECTION;
+use program::i18n::translate;
 use prost_types::Timestamp;
+use proto::Text;
 use proto::v1;
 use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
@@ -50,9 +51,9 @@ impl Verifier {
     fn open(folder: &Path) -> Result<Verifier, CliError> {
         let authorities = Authorities::open(folder)?;
         let path = folder.join("ca.crt");
-        let ledger = std::fs::read_to_string(&path).map_err(|error| error.to_string());
+        let ledger = std::fs::read_to_string(&path).map_err(|error| Text::of(&error));
         let ledger = ledger.and_then(|pem| ledger_of(&pem)).map_err(|error| {
-            CliError::usage(tr!("{} names no ledger", path.display())).because(CONNECTION.translate(&error))
+            CliError::usage(tr!("{} names no ledger", path.display())).because(translate(&error))
         })?;
         let index = String::new();
         let messages = Vec::new();

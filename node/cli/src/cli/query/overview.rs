@@ -10,7 +10,7 @@ use crate::cli_error::CliError;
 use crate::person_key::read_key;
 use crate::show;
 use gateway::PersonKey;
-use program::i18n::relayed::FIELD_ERROR_TEXTS;
+use program::i18n::translate;
 use proto::v1;
 use serde_json::{Map, Value, json};
 use std::io::{self, IsTerminal};
@@ -88,7 +88,7 @@ pub(super) fn resolve_person(what: &mut QueryTarget) -> Result<Option<PersonKey>
     };
     node::wire::person_from_proto("person", person).map(|_| used_key).map_err(|error| {
         CliError::usage(tr!("this is not the id of a person"))
-            .because(FIELD_ERROR_TEXTS.translate(&error.problem))
+            .because(translate(&error.problem))
             .next("gongji query overview --person-key FILE")
     })
 }

@@ -9,8 +9,8 @@ use crate::scheme;
 use clap::builder::{NonEmptyStringValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Command, FromArgMatches, Subcommand};
-use program::i18n::relayed::FIELD_ERROR_TEXTS;
-use program::i18n::{chinese, chinese_value, is_chinese};
+use program::i18n::{chinese, chinese_value, is_chinese, translate};
+use proto::Text;
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 
@@ -156,7 +156,7 @@ impl Call {
     }
 
     /// The usage error for an invalid field such as `settle.amount`. It names the field's flag.
-    pub fn bad_field(&self, path: &str, problem: &str) -> CliError {
+    pub fn bad_field(&self, path: &str, problem: &Text) -> CliError {
         let within_transaction_type = path
             .split_once('.')
             .filter(|(transaction_type, _)| *transaction_type == self.transaction_type.name);
@@ -171,11 +171,11 @@ impl Call {
 
         let message = if meant.is_empty() {
             let name = if path.starts_with("caller") { "--caller" } else { path };
-            tr!("{field}: {}", name, FIELD_ERROR_TEXTS.translate(problem))
+            tr!("{field}: {}", name, translate(problem))
         } else if meant.iter().all(|field| self.value_of(field).is_null()) {
             tr!("{flags} is missing", flags.join(" | "))
         } else {
-            tr!("{field}: {}", flags.join(" | "), FIELD_ERROR_TEXTS.translate(problem))
+            tr!("{field}: {}", flags.join(" | "), translate(problem))
         };
         CliError::usage(message).next(format!("gongji send {} --help", self.transaction_type.command))
     }

@@ -3,7 +3,7 @@
 mod totals;
 
 use super::super::submit;
-use crate::cli_error::{CliError, Exit, describe_client_error, exit_of};
+use crate::cli_error::{CliError, Exit, exit_of};
 use crate::connect::Nodes;
 use crate::show::{self, Output};
 use client::v1::cluster_client::ClusterClient;
@@ -13,7 +13,7 @@ use client::{Caller, Client, Error, Outcome, Prepared, Reason, RequestId};
 use comfy_table::Cell;
 use futures::{StreamExt, TryStreamExt, stream};
 use node::host::clock::time_of_day;
-use program::i18n::relayed::FIELD_ERROR_TEXTS;
+use program::i18n::translate;
 use serde_json::{Value, json};
 use spreadsheet::yuan;
 use statement::data::{ClearingLine, Parties};
@@ -274,7 +274,7 @@ fn state_after(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkSt
         Ok(Outcome::Reversed { by, .. }) => MarkState::Refused(tr!("it was reversed at {by}", by)),
         Ok(Outcome::Unknown(_)) => MarkState::Unknown,
         Err(Error::Malformed { field, problem }) => {
-            MarkState::Refused(format!("{field} {}", FIELD_ERROR_TEXTS.translate(&problem)))
+            MarkState::Refused(format!("{field} {}", translate(&problem)))
         }
         Err(error) => return Err(call_error(error)),
     })
@@ -283,7 +283,7 @@ fn state_after(answer: Result<Outcome, Error>, done: MarkState) -> Result<MarkSt
 fn call_error(error: Error) -> CliError {
     match error {
         Error::Rejected { code, reason, .. } => {
-            CliError::new(exit_of(reason.unwrap_or_default(), code), describe_client_error(&error))
+            CliError::new(exit_of(reason.unwrap_or_default(), code), translate(&error.text()))
                 .next("gongji cert show")
         }
         error => error.into(),

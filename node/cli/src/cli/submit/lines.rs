@@ -7,6 +7,7 @@ use client::v1::transaction::Call;
 use client::{Prepared, RequestId};
 use encoding_rs::UTF_8;
 use node::wire::json::Malformed;
+use proto::text;
 use spreadsheet::text::{TextReader, is_blank};
 use std::io::{self, BufRead, BufReader, Read};
 use tokio::sync::mpsc;
@@ -45,7 +46,7 @@ impl LineRequest {
         }
         Prepared::new(&transaction).map_err(|error| match error {
             client::Error::Malformed { field, problem } => Malformed { field, problem },
-            other => Malformed { field: String::new(), problem: other.to_string() },
+            other => Malformed { field: String::new(), problem: other.text() },
         })
     }
 }
@@ -80,7 +81,7 @@ pub fn read(
             if !is_complete {
                 input.skip_until(b'\n')?;
             }
-            malformed(format!("the line is longer than {MAX_LINE_BYTES} bytes"))
+            malformed(text!("the line is longer than {most} bytes", MAX_LINE_BYTES))
         } else {
             match String::from_utf8_lossy(&bytes).trim_matches(is_blank) {
                 // Empty lines are skipped, but they count for the line numbers.
@@ -186,7 +187,7 @@ mod tests {
                 .map(|line| line.request.map(|line| line.transaction));
             let read: Vec<_> = read.collect();
             if let Some(Err(error)) = read.first() {
-                return Err(error.problem.clone());
+                return Err(error.problem.to_string());
             }
             if read.is_empty() { Err("there is no line".into()) } else { Ok(format!("{read:?}")) }
         });

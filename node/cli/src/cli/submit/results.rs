@@ -4,8 +4,8 @@ use crate::cli_error::Exit;
 use crate::json;
 use client::v1::Reason;
 use client::{Error, Outcome, Refused, RequestId};
-use program::i18n::relayed::FIELD_ERROR_TEXTS;
-use program::i18n::{hint, reason};
+use program::i18n::{hint, reason, translate};
+use proto::Text;
 use serde_json::{Map, Value, json};
 
 /// The most refusals that are explained on stderr. The results list all.
@@ -109,7 +109,7 @@ impl OutcomeCounts {
         number: usize,
         request: Option<RequestId>,
         field: &str,
-        error: &str,
+        error: &Text,
     ) -> Map<String, Value> {
         if field == "caller" && error.starts_with(FORBIDDEN_CALLER_PREFIX) {
             self.forbidden += 1;
@@ -117,7 +117,7 @@ impl OutcomeCounts {
             self.malformed += 1;
         }
         let fields = malformed_fields(field, error);
-        let error = FIELD_ERROR_TEXTS.translate(error);
+        let error = translate(error);
         let problem = if field.is_empty() { error } else { tr!("{field}: {}", field, error) };
         eprintln!("{}", tr!("line {number}: {problem}", number, problem));
         result_object(number, request, fields)
@@ -296,8 +296,12 @@ mod tests {
     #[test]
     fn a_line_that_the_certificate_may_not_send_is_not_called_malformed() {
         let mut counts = OutcomeCounts::default();
-        let result =
-            counts.malformed(1, None, "caller", "is not yours: agency/320500 may not send for this caller");
+        let result = counts.malformed(
+            1,
+            None,
+            "caller",
+            &"is not yours: agency/320500 may not send for this caller".into(),
+        );
         let tally = "0 done, 0 refused, 0 malformed, 0 unknown, 1 not allowed for this certificate";
         assert_eq!(counts.to_string(), tally);
         assert_eq!((counts.total(), counts.exit()), (1, Exit::Usage));
