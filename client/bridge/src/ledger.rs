@@ -139,7 +139,7 @@ fn open_keyring(folder: &Path, province: u8, caller: &Caller) -> Result<Keyring>
         Ok(_) => text!("{}.crt has neither the name {narrow} nor {broad}", pair.file, narrow, broad),
         Err(refused) => text!("{}.crt is refused: {refused}", pair.file, refused.text()),
     };
-    Err(ledger_error(Error::Certificates { folder: folder.into(), problem }))
+    Err(ledger_error(Error::Certificates { folder: folder.into(), problem: problem.into() }))
 }
 
 impl Ledger {

@@ -97,14 +97,13 @@ impl Error {
 
 /// Says what is wrong with a field. For amounts, days and case numbers, it shows the expected format.
 fn describe_field_problem(name: &str, problem: &Text) -> String {
-    if problem.starts_with("is not an amount") {
-        tr!("write the amount in yuan with two decimals, such as 98.60")
-    } else if problem.starts_with("is not a day") {
-        tr!("write a day of the calendar, such as 2026-10-03")
-    } else if problem.starts_with("is not a case number") {
-        tr!("write the case number with 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号")
-    } else {
-        tr!("{name} {problem}", field_name(name), translate(problem))
+    match problem.as_str() {
+        wire::NOT_AN_AMOUNT => tr!("write the amount in yuan with two decimals, such as 98.60"),
+        wire::NOT_A_DAY | wire::NOT_IN_CALENDAR => tr!("write a day of the calendar, such as 2026-10-03"),
+        wire::NOT_A_CASE_NUMBER => {
+            tr!("write the case number with 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号")
+        }
+        _ => tr!("{name} {problem}", field_name(name), translate(problem)),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Errors: a call that has no outcome. The ledger has not changed, unless an error says otherwise.
 
+use crate::trust::FolderProblem;
 use proto::status::{self, never_connected};
 use proto::v1::Reason;
 use proto::{Text, text};
@@ -55,7 +56,7 @@ pub enum Error {
         /// The folder.
         folder: std::path::PathBuf,
         /// The file that is missing or wrong.
-        problem: Text,
+        problem: FolderProblem,
     },
     /// An address cannot be used.
     Address {
@@ -80,7 +81,7 @@ impl Error {
             ),
             Error::NoAnswer { cause } => text!("no answer in time: {cause}", cause),
             Error::Certificates { folder, problem } => {
-                text!("the certificates in {} cannot be used: {problem}", folder.display(), problem)
+                text!("the certificates in {} cannot be used: {problem}", folder.display(), problem.text)
             }
             Error::Address { address, cause } => {
                 text!("the address {address:?} cannot be used: {cause}", address, cause)

@@ -127,7 +127,7 @@ pub async fn read_aid(
     while let Some(page) = pages.next().await? {
         for part in &page.value {
             let malformed =
-                || Error::Malformed { field: "amount".into(), problem: "is not an amount".into() };
+                || Error::Malformed { field: "amount".into(), problem: wire::NOT_AN_AMOUNT.into() };
             visit(part, yuan::parse(&part.amount).ok_or_else(malformed)?);
         }
     }

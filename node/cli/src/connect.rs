@@ -1,7 +1,7 @@
 //! Connects to a node. If that fails, the error names the step that failed.
 
 use crate::show;
-use client::trust::{NodeConnector, Purpose};
+use client::trust::{NodeConnector, ProblemKind, Purpose};
 use client::{Client, Keyring};
 use node::host::cause;
 use program::i18n::translate;
@@ -73,23 +73,23 @@ impl Nodes {
 /// as a last resort.
 pub fn certificates_error(error: &client::Error) -> CliError {
     let unusable = CliError::new(Exit::NotAllowed, translate(&error.text()));
-    let client::Error::Certificates { folder, problem: cause } = error else { return unusable };
+    let client::Error::Certificates { folder, problem } = error else { return unusable };
     let place = folder.display();
-    unusable.next(match cause.as_str() {
+    unusable.next(match &problem.kind {
         _ if !folder.exists() => tr!("--certs DIR; `gongji cert --help` explains how to get certificates"),
-        cause if cause.contains("chmod 600") => cause.split(": ").last().unwrap_or_default().into(),
-        cause if cause.starts_with("ca.crt") => tr!("copy ca.crt, the certificate of the authority, into {place}", place),
-        cause if cause.contains("os error 13") => tr!("run the command as the owner of {place}, and give that user all files in it: sudo chown -R --reference={place} {place}", place, place, place),
-        cause if cause.starts_with("there is no certificate") => {
+        ProblemKind::ExposedKey(key) => format!("chmod 600 {}", key.display()),
+        ProblemKind::Authority => tr!("copy ca.crt, the certificate of the authority, into {place}", place),
+        ProblemKind::PermissionDenied => tr!("run the command as the owner of {place}, and give that user all files in it: sudo chown -R --reference={place} {place}", place, place, place),
+        ProblemKind::NoCertificate => {
             tr!("put the certificate that the authority sent back beside its key; for a first one: gongji cert request NAME")
         }
-        cause if cause.contains("SHA-1") => tr!("put the new list into {place}; the key can stay as it is", place),
-        cause if cause.contains(".key: ") => tr!(
+        ProblemKind::ListAlgorithm => tr!("put the new list into {place}; the key can stay as it is", place),
+        ProblemKind::DamagedKey => tr!(
             "put a good copy of this key into {place}. Without one, move the key and its certificate away, then: \
              gongji cert request NAME",
             place
         ),
-        cause if cause.contains(".key does not fit") => {
+        ProblemKind::KeyMismatch => {
             tr!("put the certificate that was issued for this key into {place}, or the key for which it was requested", place)
         }
         _ => tr!("copy this file into {place} again; the key can stay as it is", place),

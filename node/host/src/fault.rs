@@ -11,6 +11,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+/// The hint for a damaged checkpoint. See [`Fault::is_repaired_by_restart`].
+pub const REBUILD_HINT: &str =
+    "start the node again: it sets this folder aside and rebuilds it from snapshot and log";
+/// The hint for a damaged index. See [`Fault::is_repaired_by_restart`].
+pub const REINDEX_HINT: &str = "start the node again: it builds its indexes from the records";
+
 /// An error after which the node must stop, before it gives wrong answers.
 ///
 /// Faults can be cloned, because every call fails with the same fault after the first write error.
@@ -159,7 +165,7 @@ impl Fault {
 
     /// True for damage that has been marked on disk, so that the next start repairs it.
     pub fn is_repaired_by_restart(&self) -> bool {
-        matches!(self, Fault::Corrupt { hint, .. } if hint.starts_with("start the node again"))
+        matches!(self, Fault::Corrupt { hint, .. } if matches!(hint.as_str(), REBUILD_HINT | REINDEX_HINT))
     }
 
     /// The message with the hint.

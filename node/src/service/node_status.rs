@@ -149,7 +149,12 @@ async fn peer_status(
                 voter: shared.consensus.status().voters.contains(&node),
                 ..Default::default()
             };
-            status.prepend_notes(other.err().as_ref().map(proto::status::message_of));
+            if let Err(error) = other {
+                status.prepend_notes([proto::status::message_of(&error)]);
+                if client::trust::is_node_certificate_refused(&error) {
+                    status.push_warnings(pb::Warning::Certificate);
+                }
+            }
             if shared.peers.is_link_one_way(node) {
                 override_fitness(&mut status, pb::Fitness::Uncalled);
             }

@@ -34,7 +34,7 @@ use crate::store::keys::KeyStore;
 use crate::store::manifest::Manifest;
 use crate::store::parts::{PAGES_MAGIC, Page, Parts, Summary, TRAILER_NAME, file_name};
 use crate::{Applied, Steps};
-use host::fault::Fault;
+use host::fault::{Fault, REBUILD_HINT};
 use host::{KvChange, KvStore, KvVisitor};
 use ledger::codec;
 use parking_lot::RwLock;
@@ -53,8 +53,6 @@ const HEAD_KEY: &[u8] = &[0xff, 2];
 const ROWS_PER_BATCH: usize = 4_096;
 /// The file that tells the next start to rebuild the generation, because a part or page was found damaged.
 const DAMAGED_MARKER: &str = "DAMAGED";
-const REBUILD_HINT: &str =
-    "start the node again: it sets this folder aside and rebuilds it from snapshot and log";
 
 /// The store's summary row in sled. It identifies the checkpoint to which the pages belong.
 #[derive(Serialize, Deserialize)]

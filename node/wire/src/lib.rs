@@ -64,8 +64,9 @@ pub use movements::*;
 pub use policy::{policy_from_proto, policy_to_proto};
 pub use records::*;
 pub use text::{
-    format_day, format_digest, format_fingerprint, format_institution, format_month, format_person,
-    format_signed_yuan, format_yuan, parse_fingerprint, stamp_to_proto,
+    NOT_A_CASE_NUMBER, NOT_A_DAY, NOT_AN_AMOUNT, NOT_IN_CALENDAR, format_day, format_digest,
+    format_fingerprint, format_institution, format_month, format_person, format_signed_yuan, format_yuan,
+    parse_fingerprint, stamp_to_proto,
 };
 
 use calls::call_from_proto;

@@ -258,6 +258,10 @@ pub fn format_med_type(kind: MedType) -> String {
     kind.as_str().to_owned()
 }
 
+/// The problem of a case number in another form.
+pub const NOT_A_CASE_NUMBER: Problem =
+    "is not a case number: 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号";
+
 /// Reads a case number. Refuses identity numbers.
 pub fn parse_file_number(text: &str) -> Result<FileNumber, Problem> {
     if text.is_empty() {
@@ -266,8 +270,7 @@ pub fn parse_file_number(text: &str) -> Result<FileNumber, Problem> {
     if is_identity_number(text) {
         return Err("is an identity number; the ledger takes case numbers only");
     }
-    FileNumber::new(text)
-        .ok_or("is not a case number: 1 to 24 letters, digits and hyphens, or like 豫医保异〔2026〕3号")
+    FileNumber::new(text).ok_or(NOT_A_CASE_NUMBER)
 }
 
 /// Writes a case number.

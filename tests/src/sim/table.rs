@@ -2,7 +2,7 @@
 //! Every sync writes the whole store to one file, so it is for small states only.
 
 use ledger::codec;
-use node::host::fault::Fault;
+use node::host::fault::{Fault, REBUILD_HINT};
 use node::host::{self, KvChange, KvStore, KvVisitor};
 use parking_lot::RwLock;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ pub fn open(folder: &Path) -> Result<Box<dyn KvStore>, Fault> {
         Ok(bytes) => decode(&bytes).ok_or_else(|| Fault::Corrupt {
             place: path.display().to_string(),
             what: "it does not match its checksum".into(),
-            hint: "start the node again: it rebuilds its state".into(),
+            hint: REBUILD_HINT.into(),
         })?,
     };
     Ok(Box::new(MemoryStore { folder: folder.to_path_buf(), rows: RwLock::new(rows) }))

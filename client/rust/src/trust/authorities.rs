@@ -2,8 +2,9 @@
 
 use super::Name;
 use super::lists::{DAMAGED_MESSAGE, issued_at, lists_in};
+use super::problem::{FolderProblem, ProblemKind};
 use proto::{Text, text};
-use rustls::pki_types::pem::{self, PemObject};
+use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, TrustAnchor, UnixTime};
 use rustls::{CertificateError, DistinguishedName, OtherError};
 use std::collections::{BTreeMap, BTreeSet};
@@ -106,32 +107,28 @@ impl Authorities {
     }
 
     /// Reads the authorities and the revocation lists from the files of a folder.
-    pub(super) fn of(files: &BTreeMap<String, Vec<u8>>) -> Result<Authorities, Text> {
+    pub(super) fn of(files: &BTreeMap<String, Vec<u8>>) -> Result<Authorities, FolderProblem> {
         let mut authorities = Authorities::default();
         for (name, bytes) in files {
-            authorities.add(name, bytes).map_err(|error| {
-                if error.is::<pem::Error>() {
-                    in_file(name, DAMAGED_MESSAGE)
-                } else {
-                    in_file(name, error.to_string())
-                }
-            })?;
+            authorities.add(name, bytes).map_err(|problem| problem.in_file(name))?;
         }
         if authorities.national.is_empty() {
-            return Err("ca.crt, the certificate of the authority, is missing or empty".into());
+            let text = "ca.crt, the certificate of the authority, is missing or empty";
+            return Err(FolderProblem::new(ProblemKind::Authority, text));
         }
         Ok(authorities)
     }
 
-    fn add(&mut self, name: &str, bytes: &[u8]) -> Result<(), Box<dyn std::error::Error>> {
+    fn add(&mut self, name: &str, bytes: &[u8]) -> Result<(), FolderProblem> {
         let province =
             name.strip_suffix(".crt").filter(|stem| stem.len() == 2).and_then(|stem| stem.parse().ok());
         let is_list = name.ends_with(".crl");
         let before = self.entry_count();
         if name == "ca.crt" || province.is_some() {
             for certificate in CertificateDer::pem_slice_iter(bytes) {
-                let certificate = certificate?;
-                let anchor = anchor_from_trusted_cert(&certificate)?.to_owned();
+                let certificate = certificate.map_err(|_| Text::from(DAMAGED_MESSAGE))?;
+                let anchor =
+                    anchor_from_trusted_cert(&certificate).map_err(|error| Text::of(&error))?.to_owned();
                 self.certificates.push(certificate);
                 match province {
                     Some(province) => self.provincial.entry(province).or_default().push(anchor),
@@ -139,15 +136,16 @@ impl Authorities {
                 }
             }
         } else if is_list {
-            for list in lists_in(bytes)? {
-                self.revoked.push(OwnedCertRevocationList::from_der(&list)?.into());
+            for list in lists_in(bytes).map_err(FolderProblem::of_list)? {
+                let parsed = OwnedCertRevocationList::from_der(&list).map_err(|error| Text::of(&error))?;
+                self.revoked.push(parsed.into());
                 self.lists.push(list);
             }
         } else {
             return Ok(());
         }
         // The file may be in the middle of being copied.
-        if self.entry_count() == before { Err("it is empty".into()) } else { Ok(()) }
+        if self.entry_count() == before { Err(Text::from("it is empty").into()) } else { Ok(()) }
     }
 
     /// The certificates of all authorities.
@@ -384,11 +382,6 @@ impl Authorities {
         };
         CertificateRefused { message, kind }
     }
-}
-
-/// The problem of a file, with the file's name.
-pub(super) fn in_file(name: &str, problem: impl Into<Text>) -> Text {
-    text!("{}: {}", name, problem.into())
 }
 
 fn lists_any_serial(list: &CertRevocationList<'_>, serials: &[Vec<u8>]) -> bool {

@@ -11,10 +11,11 @@
 //! certificates take effect without a restart. If a file is damaged, does not match its key, or
 //! would lock its owner out, the previous one stays in force.
 
-use super::authorities::{CertificateRefused, in_file, own_names};
+use super::authorities::{CertificateRefused, own_names};
 use super::crypto::provider;
 use super::lists::DAMAGED_MESSAGE;
 use super::lists::{is_revocation_list, lists_in};
+use super::problem::{FolderProblem, ProblemKind};
 use super::{Authorities, Holder, Job, Name, Office};
 use crate::caller::Caller;
 use crate::error::Error;
@@ -58,9 +59,9 @@ struct LoadedFiles {
     files: Files,
     keys: Arc<Keys>,
     /// The problem with a file that is ignored.
-    problem: Option<Text>,
+    problem: Option<FolderProblem>,
     /// The errors of the files that could not be read.
-    read_errors: Vec<Text>,
+    read_errors: Vec<FolderProblem>,
 }
 
 /// The contents of certificate and key files, by file name.
@@ -158,7 +159,7 @@ impl Keyring {
     /// The file that is missing or wrong.
     pub fn open(folder: impl Into<PathBuf>) -> Result<Keyring, Error> {
         let keyring = Keyring::open_despite_bad_lists(folder)?;
-        match keyring.trouble() {
+        match keyring.problems().into_iter().next() {
             Some(problem) => Err(Error::Certificates { folder: keyring.0.folder.clone(), problem }),
             None => Ok(keyring),
         }
@@ -171,10 +172,10 @@ impl Keyring {
     /// Another file that is missing or wrong.
     pub fn open_despite_bad_lists(folder: impl Into<PathBuf>) -> Result<Keyring, Error> {
         let folder = folder.into();
-        let read = files_in(&folder).map_err(|error| Text::of(&error)).and_then(|mut contents| {
+        let read = files_in(&folder).map_err(FolderProblem::from).and_then(|mut contents| {
             if let Some((name, error)) = contents.unreadable.iter().find(|(name, _)| !name.ends_with(".crl"))
             {
-                return Err(in_file(name, Text::of(error)));
+                return Err(error.clone().in_file(name));
             }
             contents.mark_bad_lists_unreadable(&Files::new());
             Ok(LoadedFiles {
@@ -278,7 +279,7 @@ impl Keyring {
         let LoadedFiles { files: previous, keys, .. } = self.loaded().clone();
         let mut contents = self.0.files().unwrap_or_else(|error| FolderContents {
             files: previous.clone(),
-            unreadable: BTreeMap::from([(self.0.folder.display().to_string(), error)]),
+            unreadable: BTreeMap::from([(self.0.folder.display().to_string(), error.into())]),
         });
         contents.files.extend(pinned.clone());
         contents.mark_bad_lists_unreadable(&previous);
@@ -318,6 +319,10 @@ impl Keyring {
 
     /// The problems with all files that are ignored.
     pub fn troubles(&self) -> Vec<Text> {
+        self.problems().into_iter().map(|problem| problem.text).collect()
+    }
+
+    fn problems(&self) -> Vec<FolderProblem> {
         let loaded = self.loaded();
         loaded.read_errors.iter().chain(&loaded.problem).cloned().collect()
     }
@@ -328,7 +333,7 @@ impl Keyring {
 struct FolderContents {
     files: Files,
     /// The errors of the files that cannot be read.
-    unreadable: BTreeMap<String, io::Error>,
+    unreadable: BTreeMap<String, FolderProblem>,
 }
 
 impl FolderContents {
@@ -338,13 +343,13 @@ impl FolderContents {
         self.files.retain(|name, bytes| {
             let is_new_list = name.ends_with(".crl") && checked.get(name) != Some(bytes);
             let problem = if is_new_list { lists_in(bytes).err() } else { None };
-            self.unreadable.extend(problem.map(|problem| (name.clone(), io::Error::other(problem))));
+            self.unreadable.extend(problem.map(|problem| (name.clone(), FolderProblem::of_list(problem))));
             problem.is_none()
         });
     }
 
-    fn errors(&self) -> Vec<Text> {
-        self.unreadable.iter().map(|(name, error)| in_file(name, Text::of(error))).collect()
+    fn errors(&self) -> Vec<FolderProblem> {
+        self.unreadable.iter().map(|(name, error)| error.clone().in_file(name)).collect()
     }
 }
 
@@ -382,16 +387,16 @@ fn files_in(folder: &Path) -> io::Result<FolderContents> {
 }
 
 /// Reads a file. Refuses a private key that every user of this machine can read, as ssh does.
-fn read_private(path: &Path) -> io::Result<Vec<u8>> {
+fn read_private(path: &Path) -> Result<Vec<u8>, FolderProblem> {
     #[cfg(unix)]
     if path.extension().is_some_and(|extension| extension == "key") {
         use std::os::unix::fs::PermissionsExt;
         if fs::metadata(path)?.permissions().mode() & 0o007 != 0 {
             let problem = text!("every user can read this private key: chmod 600 {}", path.display());
-            return Err(io::Error::new(io::ErrorKind::PermissionDenied, problem));
+            return Err(FolderProblem::new(ProblemKind::ExposedKey(path.to_owned()), problem));
         }
     }
-    fs::read(path).map(strip_byte_order_mark)
+    Ok(strip_byte_order_mark(fs::read(path)?))
 }
 
 /// A file without the byte order mark of Notepad or PowerShell, in UTF-8. DER never begins with one.
@@ -403,9 +408,9 @@ fn strip_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
 }
 
 impl CertificateKeyPair {
-    fn of(file: &str, certificate: &[u8], key: &[u8]) -> Result<CertificateKeyPair, Text> {
-        let in_certificate = |problem: Text| in_file(&format!("{file}.crt"), problem);
-        let in_key = |problem: &str| in_file(&format!("{file}.key"), problem);
+    fn of(file: &str, certificate: &[u8], key: &[u8]) -> Result<CertificateKeyPair, FolderProblem> {
+        let in_certificate = |problem: Text| FolderProblem::from(problem).in_file(&format!("{file}.crt"));
+        let in_key = |problem: &str| FolderProblem::from(Text::from(problem)).in_file(&format!("{file}.key"));
         let chain = CertificateDer::pem_slice_iter(certificate).collect::<Result<Vec<_>, _>>();
         let chain = chain.map_err(|_| in_certificate(DAMAGED_MESSAGE.into()))?;
         let first = chain.first().ok_or_else(|| in_certificate("it holds no certificate".into()))?;
@@ -416,7 +421,10 @@ impl CertificateKeyPair {
         })?;
         let certified = CertifiedKey::from_der(chain.clone(), key.clone_key(), provider());
         let certified = certified.map_err(|error| match error {
-            rustls::Error::InconsistentKeys(_) => text!("{file}.key does not fit {file}.crt", file, file),
+            rustls::Error::InconsistentKeys(_) => FolderProblem::new(
+                ProblemKind::KeyMismatch,
+                text!("{file}.key does not fit {file}.crt", file, file),
+            ),
             _ => in_key("it is damaged, or not a key for ECDSA, Ed25519 or RSA"),
         })?;
         let signing_key = certified.key;
@@ -440,7 +448,7 @@ impl CertificateKeyPair {
     }
 
     /// All pairs of certificate and key among the files, or the problem with one.
-    fn all(files: &Files) -> impl Iterator<Item = Result<CertificateKeyPair, Text>> {
+    fn all(files: &Files) -> impl Iterator<Item = Result<CertificateKeyPair, FolderProblem>> {
         files.iter().filter_map(|(name, certificate)| {
             let file = name.strip_suffix(".crt")?;
             let key = files.get(&format!("{file}.key"))?;
@@ -450,12 +458,13 @@ impl CertificateKeyPair {
 }
 
 impl Keys {
-    fn of(files: &Files) -> Result<Keys, Text> {
+    fn of(files: &Files) -> Result<Keys, FolderProblem> {
         let authorities = Arc::new(Authorities::of(files)?);
         let pairs =
             CertificateKeyPair::all(files).map(|pair| pair.map(Arc::new)).collect::<Result<Vec<_>, _>>()?;
         if pairs.is_empty() {
-            return Err("there is no certificate with its key: NAME.crt and NAME.key".into());
+            let text = "there is no certificate with its key: NAME.crt and NAME.key";
+            return Err(FolderProblem::new(ProblemKind::NoCertificate, text));
         }
         Ok(Keys::new(authorities, pairs))
     }
@@ -468,7 +477,7 @@ impl Keys {
 
     /// Combines these certificates with newer ones from the files, as far as those are valid. Also
     /// returns the problem with one that is not.
-    fn renewed(&self, files: &Files) -> (Keys, Option<Text>) {
+    fn renewed(&self, files: &Files) -> (Keys, Option<FolderProblem>) {
         let mut read = Vec::new();
         let mut problem = None;
         for pair in CertificateKeyPair::all(files) {
@@ -489,10 +498,13 @@ impl Keys {
                 match locked_out {
                     None => return (Keys::new(authorities, pairs), problem.or(rejected)),
                     Some(refused) => {
-                        problem = Some(text!(
-                            "the new authorities do not accept the certificate in use: {refused}",
-                            refused.text()
-                        ));
+                        problem = Some(
+                            text!(
+                                "the new authorities do not accept the certificate in use: {refused}",
+                                refused.text()
+                            )
+                            .into(),
+                        );
                     }
                 }
             }
@@ -512,7 +524,7 @@ impl Keys {
         &self,
         read: &[Arc<CertificateKeyPair>],
         authorities: &Authorities,
-    ) -> (Vec<Arc<CertificateKeyPair>>, Option<Text>) {
+    ) -> (Vec<Arc<CertificateKeyPair>>, Option<FolderProblem>) {
         let mut pairs = self.pairs.clone();
         let mut problem = None;
         for new in read {
@@ -523,10 +535,11 @@ impl Keys {
             let file = &new.file;
             match authorities.own(new) {
                 _ if (&old.ledger, &old.names) != (&new.ledger, &new.names) => {
-                    problem = Some(text!("{file}.crt has other names than before", file));
+                    problem = Some(text!("{file}.crt has other names than before", file).into());
                 }
                 Err(refused) if authorities.own(old).is_ok() => {
-                    problem = Some(in_file(&format!("{file}.crt"), refused.text().clone()))
+                    problem =
+                        Some(FolderProblem::from(refused.text().clone()).in_file(&format!("{file}.crt")))
                 }
                 _ => *old = new.clone(),
             }
@@ -564,7 +577,7 @@ impl Authorities {
     /// The file that is missing or wrong.
     pub fn open(folder: impl Into<PathBuf>) -> Result<Authorities, Error> {
         let folder = folder.into();
-        let read = files_in(&folder).map_err(|error| Text::of(&error));
+        let read = files_in(&folder).map_err(FolderProblem::from);
         let authorities = read.and_then(|contents| Authorities::of(&contents.files));
         authorities.map_err(|problem| Error::Certificates { folder, problem })
     }

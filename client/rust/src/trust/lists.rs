@@ -18,7 +18,7 @@ use webpki::{
 
 const NOT_A_LIST_MESSAGE: &str =
     "it is damaged, or no full list of version 2, for which OpenSSL needs the setting crlnumber";
-const BAD_ALGORITHM_MESSAGE: &str = "its signature has an algorithm that is not accepted, such as SHA-1, so it revokes nothing: have the list signed with SHA-256 or SM3";
+pub(super) const BAD_ALGORITHM_MESSAGE: &str = "its signature has an algorithm that is not accepted, such as SHA-1, so it revokes nothing: have the list signed with SHA-256 or SM3";
 
 /// The message for a PEM file that cannot be read. The library's own message would list its bytes.
 pub(super) const DAMAGED_MESSAGE: &str = "it is damaged or cut off";

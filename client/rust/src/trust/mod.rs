@@ -15,6 +15,7 @@ mod job;
 mod keyring;
 mod lists;
 mod name;
+mod problem;
 mod segment;
 mod sm2;
 mod tls;
@@ -26,8 +27,10 @@ pub use job::{Job, Office, is_login};
 pub use keyring::{CertificateKeyPair, Keyring, Keys, Purpose};
 pub use lists::{ListSignature, is_revocation_list};
 pub use name::Name;
+pub use problem::{FolderProblem, ProblemKind};
 pub(crate) use tls::CONNECT_TIMEOUT;
 pub use tls::{
-    Audience, NodeConnector, TlsConnection, is_not_tls, is_own_certificate_revoked, server_config,
+    Audience, NodeConnector, TlsConnection, is_node_certificate_refused, is_not_tls,
+    is_own_certificate_revoked, server_config,
 };
 pub use webpki::KeyUsage;

@@ -4,6 +4,7 @@ use super::authorities::{CertificateRefused, issuer_of};
 use super::crypto::provider;
 use super::{CertificateKeyPair, Checked, Holder, Keyring, Keys, Name, Purpose};
 use hyper_util::rt::TokioIo;
+use proto::template::causes;
 use proto::{Text, text};
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -225,10 +226,8 @@ fn unwrap_tls_error(error: io::Error) -> io::Error {
         Some(Error::InvalidCertificate(CertificateError::Other(OtherError(reason)))) => Text::of(&**reason),
         _ => return error,
     };
-    io::Error::new(
-        io::ErrorKind::PermissionDenied,
-        text!("the certificate at the other end is refused: {why}", reason),
-    )
+    let text = text!("the certificate at the other end is refused: {why}", reason);
+    io::Error::new(io::ErrorKind::PermissionDenied, NodeRefused(text))
 }
 
 /// A secure connection to a node.
@@ -318,6 +317,11 @@ struct RefusedByNode {
     is_revoked: bool,
 }
 
+/// This end has refused the certificate of a node.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct NodeRefused(#[source] Text);
+
 fn tls_error(error: &io::Error) -> Option<&Error> {
     error.get_ref()?.downcast_ref()
 }
@@ -333,6 +337,11 @@ pub fn is_own_certificate_revoked(error: &io::Error) -> bool {
         .get_ref()
         .and_then(|error| error.downcast_ref::<RefusedByNode>())
         .is_some_and(|refused| refused.is_revoked)
+}
+
+/// True if a connection, or a call over it, has failed because this end refuses the node's certificate.
+pub fn is_node_certificate_refused(error: &(dyn std::error::Error + 'static)) -> bool {
+    causes(error).any(|cause| cause.is::<NodeRefused>())
 }
 
 impl Service<Uri> for NodeConnector {

@@ -154,8 +154,9 @@ fn quorum_advice(status: &v1::StatusResponse) -> Option<String> {
         0 => tr!("payments stop if another voter fails"),
         _ => tr!("payments have stopped"),
     };
-    let has_certificate_error =
-        voters.iter().any(|node| !is_reachable(node) && node.trouble.contains("certificate"));
+    let has_certificate_error = voters.iter().any(|node| {
+        !is_reachable(node) && node.warnings().any(|warning| warning == v1::Warning::Certificate)
+    });
     Some(if has_certificate_error {
         let silent = labels(|node| !is_reachable(node));
         tr!(
@@ -340,6 +341,13 @@ mod tests {
         let next = "if another voter fails; next: systemctl restart gongji, on the machine of 41000001 河南";
         assert!(shown.contains(next), "{shown}");
         assert_eq!(exit(&status()), Exit::Done);
+    }
+
+    #[test]
+    fn a_voter_whose_certificate_is_refused_is_not_to_be_started() {
+        let mut status = status();
+        status.nodes[2].push_warnings(v1::Warning::Certificate);
+        assert!(render(&status).contains("next: gongji cert show"), "{}", render(&status));
     }
 
     #[test]

@@ -4,6 +4,9 @@ use super::Problem;
 use ledger::{Fen, Sum};
 use proto::amount::{self, AmountError};
 
+/// The problem of an amount in another form.
+pub const NOT_AN_AMOUNT: Problem = "is not an amount in yuan with exactly two decimals, such as \"98.60\"";
+
 /// Reads an amount: "98.60".
 pub fn parse_yuan(text: &str) -> Result<Fen, Problem> {
     const TOO_LARGE_PROBLEM: Problem = "is above 99999999999999.99, the largest amount";
@@ -20,7 +23,7 @@ fn describe_amount_error(error: AmountError, too_long: Problem) -> Problem {
     match error {
         AmountError::Empty => "is empty",
         AmountError::Negative => "is negative",
-        AmountError::Malformed => "is not an amount in yuan with exactly two decimals, such as \"98.60\"",
+        AmountError::Malformed => NOT_AN_AMOUNT,
         AmountError::TooManyDecimals => "has more than two decimals",
         AmountError::LeadingZero => "has too many leading zeros",
         AmountError::TooLong => too_long,

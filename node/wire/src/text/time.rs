@@ -55,21 +55,24 @@ pub fn stamp_to_proto(stamp: Stamp) -> Timestamp {
     Timestamp { seconds: (ms / 1000) as i64, nanos: (ms % 1000) as i32 * 1_000_000 }
 }
 
+/// The problem of a day in another form.
+pub const NOT_A_DAY: Problem = "is not a day, such as \"2026-10-03\"";
+/// The problem of a day that does not exist.
+pub const NOT_IN_CALENDAR: Problem = "is not a day of the calendar since 1970";
+
 /// Reads a day: "2026-10-03".
 pub fn parse_day(text: &str) -> Result<Day, Problem> {
-    const FORM: Problem = "is not a day, such as \"2026-10-03\"";
     if text.is_empty() {
         return Err("is empty");
     }
-    let (year, rest) = text.split_once('-').ok_or(FORM)?;
-    let (month, date) = rest.split_once('-').ok_or(FORM)?;
-    let year = parse_exact_digits(year, 4, FORM)?;
-    let month = parse_exact_digits(month, 2, FORM)?;
-    let date = parse_exact_digits(date, 2, FORM)?;
-    let month = u8::try_from(month).map_err(|_| FORM)?;
-    let date = u8::try_from(date).map_err(|_| FORM)?;
-    Day::new(u16::try_from(year).map_err(|_| FORM)?, month, date)
-        .ok_or("is not a day of the calendar since 1970")
+    let (year, rest) = text.split_once('-').ok_or(NOT_A_DAY)?;
+    let (month, date) = rest.split_once('-').ok_or(NOT_A_DAY)?;
+    let year = parse_exact_digits(year, 4, NOT_A_DAY)?;
+    let month = parse_exact_digits(month, 2, NOT_A_DAY)?;
+    let date = parse_exact_digits(date, 2, NOT_A_DAY)?;
+    let month = u8::try_from(month).map_err(|_| NOT_A_DAY)?;
+    let date = u8::try_from(date).map_err(|_| NOT_A_DAY)?;
+    Day::new(u16::try_from(year).map_err(|_| NOT_A_DAY)?, month, date).ok_or(NOT_IN_CALENDAR)
 }
 
 /// Writes a day.

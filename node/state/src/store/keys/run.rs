@@ -52,7 +52,7 @@ const TOMBSTONE_BIT: u8 = 0x80;
 
 /// The fault for a damaged run or list.
 pub(super) fn corrupt(path: &Path, offset: u64, what: &str) -> Fault {
-    let hint = "start the node again: it builds its indexes from the records";
+    let hint = host::fault::REINDEX_HINT;
     Fault::corrupt(format!("{} at byte {offset}", path.display()), what, hint)
 }
 
