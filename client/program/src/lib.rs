@@ -11,6 +11,7 @@
 //!   the files of the browsers.
 //! * [`files`] writes files atomically.
 //! * [`removed`] has the names that a release has removed, with their successors.
+//! * [`spelling`] suggests the right name for a misspelt one.
 //! * [`text`] decodes the files that people have saved.
 //! * [`require_owner`] refuses to write into the folder of another user, and [`require_own_disk`] also into
 //!   memory.
@@ -30,6 +31,7 @@ mod owner;
 pub mod pages;
 pub mod removed;
 pub mod settings;
+pub mod spelling;
 pub mod text;
 pub mod tls;
 

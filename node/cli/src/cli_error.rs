@@ -2,7 +2,6 @@
 //! bridge, which does not know these libraries, so the conversions are functions.
 
 pub use crate::fault::{OfflineError, from_fault};
-pub use node::wire::json::nearest;
 pub use program::{CliError, Exit, exit_of};
 
 use node::trust::issue::IssueError;

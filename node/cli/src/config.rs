@@ -11,11 +11,12 @@ mod memory;
 
 pub use program::settings::value;
 
-use crate::cli_error::{CliError, nearest};
+use crate::cli_error::CliError;
 use keys::{KEYS, Key, ValueKind};
 use program::i18n::chinese;
 use program::log::{LogFormat, parse_filter};
 use program::settings::invalid_value;
+use program::spelling::nearest;
 use proto::provinces::NODE_IDS_PER_PROVINCE;
 use proto::provinces::province;
 use std::cmp::Ordering;

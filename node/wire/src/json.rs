@@ -1,5 +1,6 @@
 //! Messages of the API as JSON: proto3 JSON with the original field names.
 
+use program::spelling::nearest;
 use prost::Message;
 use prost_reflect::{
     DescriptorPool, DeserializeOptions, DynamicMessage, Kind, MessageDescriptor, SerializeOptions,
@@ -314,37 +315,6 @@ impl<'de> Visitor<'de> for Validator<'_> {
 /// The field names of a message, for "did you mean".
 fn field_names(descriptor: &MessageDescriptor) -> Vec<String> {
     descriptor.fields().map(|field| field.name().to_owned()).collect()
-}
-
-/// Finds the name that was probably meant by `given`, for "did you mean".
-pub fn nearest<'a>(given: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    // No name is similar to a longer text, and comparing megabytes would block a thread of the node for
-    // seconds.
-    const MAX_MISSPELT_NAME_BYTES: usize = 256;
-    // The Jaro-Winkler similarity above which a name is suggested.
-    const MIN_SIMILARITY: f64 = 0.8;
-    // A match of the last part of a name loses against an equal match of a whole name.
-    const LAST_SEGMENT_MATCH_WEIGHT: f64 = 0.99;
-
-    if given.len() > MAX_MISSPELT_NAME_BYTES {
-        return None;
-    }
-    let last = |name: &str| name.rsplit('.').next().unwrap_or_default().to_owned();
-    names
-        .into_iter()
-        .map(|name| {
-            // "hearbeat" without its section prefix should still find "raft.heartbeat".
-            let of_full_name = strsim::jaro_winkler(given, name);
-            let of_last_part = if given.contains('.') {
-                0.0
-            } else {
-                strsim::jaro_winkler(given, &last(name)) * LAST_SEGMENT_MATCH_WEIGHT
-            };
-            (of_full_name.max(of_last_part), name)
-        })
-        .filter(|(similarity, _)| *similarity > MIN_SIMILARITY)
-        .max_by(|(left, _), (right, _)| left.total_cmp(right))
-        .map(|(_, name)| name)
 }
 
 /// The first quoted word in an error of the parser.

@@ -1,6 +1,6 @@
 //! Reads the share of each kind of transaction.
 
-use crate::cli_error::nearest;
+use program::spelling::nearest;
 use workload::{Kind, RequestMix};
 
 /// The mix of a province set up as recommended.

@@ -1,8 +1,9 @@
 //! Reads the settings file. It is TOML, and each value keeps its line number for errors.
 
 use super::keys::{self, KEYS};
-use crate::cli_error::{CliError, nearest};
+use crate::cli_error::CliError;
 use program::settings::SettingsFile;
+use program::spelling::nearest;
 use std::path::Path;
 use toml::de::{DeTable, DeValue};
 

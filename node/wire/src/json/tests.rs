@@ -44,23 +44,6 @@ fn a_value_of_another_kind_is_told_what_fits() {
 }
 
 #[test]
-fn the_nearest_name_is_found_across_tables() {
-    let names = ["raft.heartbeat", "raft.election", "listen.api", "data_dir"];
-    assert_eq!(nearest("raft.hearbeat", names), Some("raft.heartbeat"));
-    assert_eq!(nearest("hearbeat", names), Some("raft.heartbeat"));
-    assert_eq!(nearest("datadir", names), Some("data_dir"));
-    assert_eq!(nearest("zzz", names), None);
-}
-
-#[test]
-fn a_long_text_is_compared_with_no_name() {
-    let mut compared = 0;
-    let names = ["settle", "refund"].into_iter().inspect(|_| compared += 1);
-    assert_eq!(nearest(&"settle".repeat(1_000), names), None);
-    assert_eq!(compared, 0);
-}
-
-#[test]
 fn fuzz_json() {
     let lines = [
         r#"{"request_id":"r","caller":{"institution":"H41010000001"},"settle":{"beneficiary":"b","institution":"H41010000001","amount":"98.60","all_or_nothing":true},"not_after":"2026-11-22T08:00:00+08:00"}"#,

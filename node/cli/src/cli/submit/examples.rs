@@ -1,9 +1,10 @@
 //! `gongji submit --example`: an example line for each transaction type.
 
 use super::lines::needs_request_id;
-use crate::cli_error::{CliError, nearest};
+use crate::cli_error::CliError;
 use client::RequestId;
 use node::wire::json::POOL;
+use program::spelling::nearest;
 use serde_json::{Map, Value, json};
 use std::borrow::Cow;
 
