@@ -7,6 +7,7 @@ mod syntax;
 pub mod value;
 
 use crate::removed;
+use crate::spelling::nearest;
 use crate::text::read_to_string;
 use crate::tr;
 use crate::{CliError, Exit};
@@ -16,9 +17,6 @@ use std::fmt::Display;
 use std::fs::File;
 use std::path::Path;
 use toml::de::DeTable;
-
-/// The similarity from which on a known key is suggested for an unknown one.
-const MIN_SIMILARITY: f64 = 0.8;
 
 /// The text of a settings file, with the context for its error messages.
 #[derive(Clone, Debug)]
@@ -60,7 +58,7 @@ impl SettingsFile {
         toml::from_str(&self.text).map_err(|error| {
             let line = self.line_of_error(&error);
             match syntax::unknown_key(error.message()) {
-                Some((name, known)) => self.unknown_key(line, name, most_similar(name, &known), &known),
+                Some((name, known)) => self.unknown_key(line, name, &known),
                 None => self.error(line, syntax::explain_value(error.message())),
             }
         })
@@ -87,19 +85,14 @@ impl SettingsFile {
 
     /// Creates the error for a key that does not exist. It names the key that was probably meant, or else all
     /// keys.
-    pub fn unknown_key(&self, line: usize, name: &str, suggestion: Option<&str>, known: &[&str]) -> CliError {
+    pub fn unknown_key(&self, line: usize, name: &str, known: &[&str]) -> CliError {
+        let suggestion = nearest(name, known.iter().copied());
         self.error(line, tr!("{name}: no such key", name)).because(match (removed::step(name), suggestion) {
             (Some(step), _) => step,
             (None, Some(right)) => tr!("did you mean {right}?", right),
             (None, None) => tr!("the keys are {}", known.join(", ")),
         })
     }
-}
-
-fn most_similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
-    let similarity = |key: &str| strsim::jaro_winkler(name, key);
-    let best = known.iter().copied().max_by(|a, b| similarity(a).total_cmp(&similarity(b)))?;
-    if similarity(best) > MIN_SIMILARITY { Some(best) } else { None }
 }
 
 /// Creates the error for a setting whose value cannot be used.

@@ -115,10 +115,12 @@ impl Config {
             if let Some(text) = variable(&key.variable()) {
                 values.insert(key.name, ConfigValue { text, origin: ValueOrigin::Variable(key.variable()) });
             }
-        }
-        for (name, text) in flags {
-            let flag = name.replace(['.', '_'], "-");
-            values.insert(name, ConfigValue { text: text.clone(), origin: ValueOrigin::Flag(flag) });
+            if let Some((_, text)) = flags.iter().rfind(|(name, _)| *name == key.name) {
+                values.insert(
+                    key.name,
+                    ConfigValue { text: text.clone(), origin: ValueOrigin::Flag(key.flag()) },
+                );
+            }
         }
 
         let mut config = Config { values };
@@ -365,7 +367,7 @@ fn check_format(key: &Key, text: &str) -> Result<(), String> {
         ValueKind::Size => value::size(text).map(drop),
         ValueKind::Choice(words) if words.contains(&text) => Ok(()),
         ValueKind::Choice(words) => Err(match nearest(text, words.iter().copied()) {
-            Some(word) => tr!("did you mean {word}?", word),
+            Some(word) => tr!("did you mean {right}?", word),
             None => tr!("must be one of {}", words.join(", ")),
         }),
     }

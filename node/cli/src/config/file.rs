@@ -3,7 +3,6 @@
 use super::keys::{self, KEYS};
 use crate::cli_error::CliError;
 use program::settings::SettingsFile;
-use program::spelling::nearest;
 use std::path::Path;
 use toml::de::{DeTable, DeValue};
 
@@ -60,7 +59,7 @@ fn collect(
 
         let Some(key) = keys::find(&name) else {
             let known: Vec<&str> = KEYS.iter().map(|key| key.name).collect();
-            return Err(file.unknown_key(line, &name, nearest(&name, known.iter().copied()), &known));
+            return Err(file.unknown_key(line, &name, &known));
         };
         let text = match value.get_ref() {
             DeValue::String(text) => text.to_string(),
