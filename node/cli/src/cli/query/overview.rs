@@ -2,10 +2,9 @@
 //! answers of the ledger.
 
 use super::records::Record;
-use super::{
-    GRANT_COLUMNS, Listing, PAGE_ROWS, QueryResult, QueryRunner, QueryTarget, RelationSide, columns, payment,
-    payments_table, person, rows, table,
-};
+use super::runner::{Listing, PAGE_ROWS, QueryResult, QueryRunner, ask, pages};
+use super::tables::{GRANT_COLUMNS, columns, payments_table, rows, table};
+use super::{QueryTarget, RelationSide, payment, person};
 use crate::cli_error::CliError;
 use crate::person_key::read_key;
 use crate::show;

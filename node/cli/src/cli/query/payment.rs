@@ -1,7 +1,7 @@
 //! Formats a payment for people. The ledger may have seen only part of the bill: behind a gateway, the
 //! province's platform first pays from the patient's own account.
 
-use super::rows;
+use super::tables::rows;
 use crate::show;
 use serde_json::Value;
 use spreadsheet::yuan;

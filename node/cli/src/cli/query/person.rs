@@ -1,7 +1,7 @@
 //! Formats a person's money for people. For an externally held account, the ledger knows only the money
 //! frozen for relatives, so no balance is shown (rule `outside-spending`).
 
-use super::rows;
+use super::tables::rows;
 use crate::show;
 use ledger::Stamp;
 use serde_json::{Map, Value};
