@@ -32,6 +32,6 @@ git archive "$commit" | tar --extract --touch -C "$work/tree"
   # Other tests change the state behind the contract's back.
   env -u GONGJI_TEST_SEED UPDATE_GOLDENFILES=1 RUSTC_WORKSPACE_WRAPPER='' \
     cargo test --quiet --profile dev --config profile.dev.package.ledger.opt-level=0 --target-dir "$work/target" --test ledger -- \
-    every_script every_verb_and_every_refusal a_book_follows retained_money its_signature its_sender covers_senders
+    every_script _and_every_refusal a_book_follows retained_money its_signature its_sender covers_senders
 )
 cargo test --quiet --workspace --test ledger releases::record -- --ignored --nocapture
