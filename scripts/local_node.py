@@ -183,9 +183,9 @@ class LocalNode:
         answer: Json = json.loads(await self.call(path, message, role))
         return answer
 
-    def transaction(self, caller: Json, verb: str, fields: Json) -> Json:
+    def transaction(self, caller: Json, transaction_type: str, fields: Json) -> Json:
         request = uuid.UUID(int=int(self.now() * 1000) << 80 | 0x7000_8 << 60 | random.getrandbits(60))
-        return {"request_id": str(request), "caller": caller, verb: fields}
+        return {"request_id": str(request), "caller": caller, transaction_type: fields}
 
     async def submit(self, transactions: list[Json]) -> list[Json]:
         """The role of the first caller sends them all."""
@@ -198,8 +198,8 @@ class LocalNode:
                 raise RuntimeError(f"a transaction has failed: {result}")
         return results
 
-    async def send(self, caller: Json, verb: str, calls: list[Json]) -> list[Json]:
-        return await self.submit([self.transaction(caller, verb, fields) for fields in calls])
+    async def send(self, caller: Json, transaction_type: str, calls: list[Json]) -> list[Json]:
+        return await self.submit([self.transaction(caller, transaction_type, fields) for fields in calls])
 
     async def start_scheme(self, areas: list[str]) -> None:
         """Forms the cluster, and opens areas with externally held accounts. That takes three days."""

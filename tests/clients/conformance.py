@@ -80,8 +80,8 @@ class Rehearsal:
         """Sends messages in one transaction, such as "settle 1". The ledger takes their numbers only as hashes."""
         lines = []
         for message in messages:
-            verb, bill, amount, *_ = [*message.split(), "300.00", "300.00"]
-            lines.append(f"{verb} {case}#{bill} {self.cases[case]['certno']} {amount}")
+            action, bill, amount, *_ = [*message.split(), "300.00", "300.00"]
+            lines.append(f"{action} {case}#{bill} {self.cases[case]['certno']} {amount}")
         return self.ask("; ".join(lines))
 
     def trips(self, case: str, message: str) -> tuple[str, str]:
@@ -92,20 +92,20 @@ class Rehearsal:
     def play(self, case: str) -> None:
         committed = 0
         for number, step in enumerate(self.cases[case]["script"].split("; "), 1):
-            verb, _, amount = step.partition(" ")
-            if verb == "wait":
+            action, _, amount = step.partition(" ")
+            if action == "wait":
                 self.until(": go on")
-            elif verb in ("timer", "night", "hold-commit", "commit"):
-                self.ask(verb)
-            elif verb in KEYS:
-                self.ask(f"key platform-check/{KEYS[verb]}")
-            elif verb == "settle-rollback":
+            elif action in ("timer", "night", "hold-commit", "commit"):
+                self.ask(action)
+            elif action in KEYS:
+                self.ask(f"key platform-check/{KEYS[action]}")
+            elif action == "settle-rollback":
                 self.send(case, f"settle {number} {amount}", "rollback")
-            elif verb == "cancel-rollback":
+            elif action == "cancel-rollback":
                 self.send(case, f"cancel {committed}", "rollback")
             else:
-                committed = number if verb in ("settle", "admit", "premium") else committed
-                self.send(case, f"{verb} {committed} {amount}")
+                committed = number if action in ("settle", "admit", "premium") else committed
+                self.send(case, f"{action} {committed} {amount}")
 
     def run_timer(self) -> None:
         end = time.monotonic() + PATIENCE

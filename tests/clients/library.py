@@ -182,7 +182,7 @@ def form(voters: list[int]) -> list[Node]:
     ]
     # With their ids, the lines may be sent again.
     prefix = "{}-{}-7000-8000-".format(*re.findall(".{4,8}", f"{int(time.time() * 1000):012x}"))
-    lines = [{"request_id": f"{prefix}{n:012}", "caller": who, verb: it} for n, (who, verb, it) in enumerate(calls)]
+    lines = [{"request_id": f"{prefix}{n:012}", "caller": who, kind: it} for n, (who, kind, it) in enumerate(calls)]
     relation = re.findall(r'"relation":"([\d-]+)"', gongji("submit", text="\n".join(map(json.dumps, lines))))[-1]
     quota = {"caller": {"person": DAUGHTER}, "set_quota": {"relation": relation, "amount": "2000.00"}}
     gongji("submit", text=json.dumps(quota | {"request_id": f"{prefix}{len(calls):012}"}))
@@ -435,14 +435,14 @@ def check_restore_and_seals(java: list[str], last: int) -> None:
     check_device(java)
     check_examples(last + 1)
     credit = {"person": PATIENT, "amount": "1.00", "reference": "without-a-kind"}
-    verbs = json.dumps({"caller": {"province": "41"}, "book_credit": credit}) + "\n"
-    verbs += run(GONGJI, "submit", "--example", "all")
-    outcomes = run(*java, "Verbs", text=verbs, GONGJI_CERTS="office").splitlines()
-    assert len(outcomes) == len(verbs.splitlines()) > 50
+    lines = json.dumps({"caller": {"province": "41"}, "book_credit": credit}) + "\n"
+    lines += run(GONGJI, "submit", "--example", "all")
+    outcomes = run(*java, "TransactionTypes", text=lines, GONGJI_CERTS="office").splitlines()
+    assert len(outcomes) == len(lines.splitlines()) > 50
     # A node checks the seal before it finds a report too early.
     undecided = [outcome for outcome in outcomes if not re.match("DONE|REFUSED|.* is too early", outcome)]
     assert not undecided, f"Seals.java must fill in the same defaults as proto/rust/src/defaults.rs: {undecided}"
-    print(f"the feed is told of a restore, and {len(outcomes)} examples of all verbs are sealed", flush=True)
+    print(f"the feed is told of a restore, and {len(outcomes)} examples of all types are sealed", flush=True)
 
 
 def check_old_cluster(java: list[str], nodes: list[Node]) -> None:
@@ -465,7 +465,7 @@ def main() -> None:
             unused_examples.update(examples())
             build()
         check_pages()
-        programs = [HERE / f"{name}.java" for name in ("Scenes", "Device", "Persons", "Verbs")]
+        programs = [HERE / f"{name}.java" for name in ("Scenes", "Device", "Persons", "TransactionTypes")]
         run(*JAVAC, *LINT, "--release", "8", "-cp", JAR, *LIBRARY.glob("examples/*.java"), *programs)
         check_jar(java)
         try:

@@ -69,8 +69,8 @@ async function start() {
   gongji('cluster', 'init', '--voter', `32000001=${peer},${api}`);
 }
 
-/** @type {(kind: string, code: *) => (verb: string, fields: object) => object} */
-const sender = (kind, code) => (verb, fields) => ({ caller: { [kind]: code }, [verb]: fields });
+/** @type {(kind: string, code: *) => (type: string, fields: object) => object} */
+const sender = (kind, code) => (type, fields) => ({ caller: { [kind]: code }, [type]: fields });
 const national = sender('national', {}), hospital = sender('institution', HOSPITAL);
 const [jiangsu, henan] = ['32', '41'].map(code => sender('province', code));
 const [suzhou, zhengzhou] = ['320500', '410100'].map(code => sender('agency', code));
@@ -215,7 +215,7 @@ test('a former id, quota that was taken back, and what waits for others are show
   assert.match(gongji('query', 'relations', DAUGHTER), /已退回 +申请失效时间 +待落实的共济申请[^]* 4000\.00/);
 });
 
-test('decisions name their verbs in the language of the reader', () => {
+test('decisions name their transaction types in the language of the reader', () => {
   const printed = gongji('query', 'decisions', '--name', 'anyone');
   allSay([printed], '死亡登记', '追回');
   assert.doesNotMatch(printed, /[a-z]_[a-z]|settle|refund/);

@@ -71,14 +71,14 @@ function withMasks(answer) {
   return answer;
 }
 
-/** @type {Map<string, Catalogued>} The verbs of the shared form, with their fields. */
+/** @type {Map<string, Catalogued>} The transaction types of the shared form, with their fields. */
 export const catalogue = new Map();
 
 /** Asks who is signed in. After a change of shift, nothing of the last person's work stays in the page. */
 export async function askWho() {
   const found = await get('/desk/me');
   if (me.login && found.login !== me.login) location.reload();
-  if (!catalogue.size) for (const verb of (await get('/desk/transaction-types')).types) catalogue.set(verb.name, verb);
+  if (!catalogue.size) for (const type of (await get('/desk/transaction-types')).types) catalogue.set(type.name, type);
   Object.assign(me, withMasks(found));
 }
 
@@ -136,5 +136,5 @@ export async function searchItems(filter, wanted = Infinity) {
 /** @type {(id: string, action: Action, body: object) => Promise<Item>} May be repeated without a second effect. */
 export const act = (id, action, body) => post(`/desk/items/${encodeURIComponent(id)}/${action}`, body);
 
-/** @type {(verb: string, keys: object) => Promise<Version[]>} All versions of a setting, by date. */
-export const versionsOf = async (verb, keys) => (await post(`/desk/settings/${verb}`, keys)).versions;
+/** @type {(type: string, keys: object) => Promise<Version[]>} All versions of a setting, by date. */
+export const versionsOf = async (type, keys) => (await post(`/desk/settings/${type}`, keys)).versions;

@@ -238,6 +238,6 @@ const explainers = {
   deactivate_wallet: ({ person }, _, item) => ofPerson(item, person, 'close'), replace_id: replacing, free_id: freeing, undo_join: parting,
 };
 
-/** @type {Record<string, import('./explain.js').Verb>} */
-export const counterVerbs = Object.fromEntries(Object.entries(explainers).map(([verb, explainer]) =>
-  [verb, { subject, explain: item => explainer(fieldsOf(item.steps[0]), item.steps[0], item) }]));
+/** @type {Record<string, import('./explain.js').TypeWords>} */
+export const counterTypes = Object.fromEntries(Object.entries(explainers).map(([type, explainer]) =>
+  [type, { subject, explain: item => explainer(fieldsOf(item.steps[0]), item.steps[0], item) }]));

@@ -110,7 +110,7 @@ export const en = {
   },
 
   // An item in words.
-  verb: {
+  type: {
     deactivate_wallet: 'Close the wallet',
     propose_relation: 'Bind a relative', enrol_and_propose: 'Bind a relative', accept_relation: 'Accept a proposal',
     decline_relation: 'Decline or withdraw a proposal', accept_offer: 'Accept an offer', activate_wallet: 'Open the wallet', set_quota: 'Set a quota',

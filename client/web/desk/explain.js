@@ -2,12 +2,12 @@
 import { h } from '../dom.js';
 import { facts } from '../parts.js';
 import { money, short, t } from '../words.js';
-import { counterVerbs } from './counter-words.js';
-import { generalVerb } from './general-words.js';
-import { measureVerbs } from './measure-words.js';
-import { clearingVerbs } from './month-item.js';
-import { settingVerb } from './setting-words.js';
-import { verbOf } from './steps.js';
+import { counterTypes } from './counter-words.js';
+import { generalType } from './general-words.js';
+import { measureTypes } from './measure-words.js';
+import { clearingTypes } from './month-item.js';
+import { settingType } from './setting-words.js';
+import { typeOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
 /**
@@ -23,21 +23,21 @@ import { verbOf } from './steps.js';
  * @property {string[]} [persons] Whom it concerns. An approver can compare their cards, and they sign the slip.
  */
 /**
- * The words for the items that begin with one verb. Its name is the text `verb.NAME`.
- * @typedef {Object} Verb
+ * The words for the items that begin with one transaction type. Its name is the text `type.NAME`.
+ * @typedef {Object} TypeWords
  * @property {(item: Item) => string} subject A few words for lists. It asks nobody.
  * @property {(item: Item) => Explanation | Promise<Explanation>} explain
- * @property {(item: Item) => string} [title] Stands for the verb's name.
+ * @property {(item: Item) => string} [title] Stands for the transaction type's name.
  */
 
-/** @type {Record<string, Verb>} */
-const verbs = { ...counterVerbs, ...clearingVerbs, ...measureVerbs };
+/** @type {Record<string, TypeWords>} */
+const types = { ...counterTypes, ...clearingTypes, ...measureTypes };
 
 /** @param {Item} item */
-const wordsOf = item => item.replacement ? settingVerb : verbs[verbOf(item.steps[0])] || generalVerb;
+const wordsOf = item => item.replacement ? settingType : types[typeOf(item.steps[0])] || generalType;
 
 /** @param {Item} item */
-export const titleOf = item => wordsOf(item).title?.(item) || t(`verb.${verbOf(item.steps[0])}`);
+export const titleOf = item => wordsOf(item).title?.(item) || t(`type.${typeOf(item.steps[0])}`);
 
 /** @param {Item} item */
 export const subjectOf = item => wordsOf(item).subject(item);

@@ -1,12 +1,12 @@
-// The words for an item of the shared form: the name of its verb, and every field that it has.
+// The words for an item of the shared form: the name of its transaction type, and every field that it has.
 import { area } from '../areas.js';
 import { money, second, settings, t } from '../words.js';
 import { catalogue } from './api.js';
-import { fieldsOf, verbOf } from './steps.js';
+import { fieldsOf, typeOf } from './steps.js';
 
 /** @typedef {import('./api.js').Described} Described */
 
-/** @type {(described: {label: import('./api.js').Label}) => string} The name of a verb, a field or a choice. */
+/** @type {(described: {label: import('./api.js').Label}) => string} The name of a transaction type, a field or a choice. */
 export const labelOf = ({ label }) => label[settings.lang];
 
 /** @type {(message: object, field: {path: string[]}) => unknown} */
@@ -27,7 +27,7 @@ function inWords(field, value, masks) {
 }
 
 /** @param {import('./api.js').Item} item */
-const describe = ({ steps }) => /** @type {import('./api.js').Catalogued} */ (catalogue.get(verbOf(steps[0])));
+const describe = ({ steps }) => /** @type {import('./api.js').Catalogued} */ (catalogue.get(typeOf(steps[0])));
 
 /** @param {Described} field A transaction leaves it out if it is false, but the approver must read that. */
 const isSwitch = ({ form, path }) => form === 'bool' && path.length === 1;
@@ -36,8 +36,8 @@ const isSwitch = ({ form, path }) => form === 'bool' && path.length === 1;
 const given = item => describe(item).fields.map(field => ({ field, value: valueOf(fieldsOf(item.steps[0]), field) }))
   .filter(({ field, value }) => field.form === 'presence' ? value && !Object.keys(value).length : value !== undefined || isSwitch(field));
 
-/** @type {import('./explain.js').Verb} */
-export const generalVerb = {
+/** @type {import('./explain.js').TypeWords} */
+export const generalType = {
   title: item => labelOf(describe(item)),
   subject: item => given(item).filter(({ field }) => !field.is_list).slice(0, 4).map(({ field, value }) => inWords(field, value, item.masks)).join(t('comma')),
   explain(item) {

@@ -1,4 +1,4 @@
-// The form that all verbs without one of their own share. The desk describes their fields as the API has them.
+// The form that all transaction types without one of their own share. The desk describes their fields as the API has them.
 import { now } from '../server.js';
 import { plain } from '../typed.js';
 import { day, settings, t } from '../words.js';
@@ -58,7 +58,7 @@ function messageOf(fields, values) {
   return message;
 }
 
-/** @type {(verb: import('./api.js').Catalogued) => import('./tasks.js').Work} */
+/** @type {(type: import('./api.js').Catalogued) => import('./tasks.js').Work} */
 export function generalWork({ name, fields }) {
   return {
     intro: t('general.intro'), fields: [...fields.map(field => fieldFor(field)), noteField()],

@@ -5,9 +5,9 @@ import { amountRow, fileRow, personRow } from './counter-words.js';
 import { explainRecoveries, twiceWarning } from './recovery-words.js';
 import { eventsOf, fieldsOf, particularsOf, refusalOf } from './steps.js';
 
-/** @typedef {import('./explain.js').Verb} Verb */
+/** @typedef {import('./explain.js').TypeWords} TypeWords */
 
-/** @type {(name: string) => Verb} */
+/** @type {(name: string) => TypeWords} */
 const aboutParty = name => ({
   subject({ steps }) {
     const { person, institution } = fieldsOf(steps[0]).party;
@@ -21,9 +21,9 @@ const aboutParty = name => ({
   },
 });
 
-/** @type {Verb} */
+/** @type {TypeWords} */
 const recover = {
-  title: ({ steps }) => t(steps.length > 1 ? 'risk.recover' : 'verb.recover'),
+  title: ({ steps }) => t(steps.length > 1 ? 'risk.recover' : 'type.recover'),
   subject: ({ steps, recovered }) => [`${t('form.file')} ${fieldsOf(steps[0]).file}`,
     steps.length > 1 ? t('measure.count', { count: steps.filter(step => !step.result || !refusalOf(step)).length || steps.length }) : `${t('payment.payment')} ${fieldsOf(steps[0]).payment}`,
     recovered && t('fact.yuan', { amount: money(recovered) })].filter(Boolean).join(t('comma')),
@@ -48,7 +48,7 @@ function withdrawalOutcome(step) {
   return !!set && t(fen(set.debt) ? 'will.owe' : 'will.owe.nothing', { amount: money(set.debt) });
 }
 
-/** @type {Verb} */
+/** @type {TypeWords} */
 const withdrawal = {
   subject(item) {
     const { recovery, file } = fieldsOf(item.steps[0]), { amount } = particularsOf(item, recovery);
@@ -66,5 +66,5 @@ const withdrawal = {
   },
 };
 
-/** @type {Record<string, Verb>} */
-export const measureVerbs = { suspend: aboutParty('suspend'), lift_suspension: aboutParty('lift'), recover, withdraw_recovery: withdrawal };
+/** @type {Record<string, TypeWords>} */
+export const measureTypes = { suspend: aboutParty('suspend'), lift_suspension: aboutParty('lift'), recover, withdraw_recovery: withdrawal };

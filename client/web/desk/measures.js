@@ -15,20 +15,20 @@ import { chosenIn, isOurs } from './tasks.js';
 
 const REASONS = ['FALSE_SETTLEMENT', 'IMPERSONATION', 'OTHER'];
 
-/** @type {(verb: string) => Measure} Its subject is a person's id or an institution's code. */
-const aboutParty = verb => (subject = '') => {
+/** @type {(type: string) => Measure} Its subject is a person's id or an institution's code. */
+const aboutParty = type => (subject = '') => {
   const isCode = isInstitution(subject);
   const kind = choiceField({ name: 'kind', label: t('measure.party'), value: isCode ? 'institution' : 'person',
     options: [{ value: 'person', label: t('fact.person') }, { value: 'institution', label: t('column.institution') }] });
   const person = cardField({ name: 'person', label: t('measure.person'), value: isCode ? '' : subject });
   const institution = textField({ name: 'institution', label: t('measure.institution'), value: isCode ? subject : '',
     parse: text => plain(text).toUpperCase() });
-  const reason = verb === 'suspend' && choiceField({ name: 'reason', label: t('measure.reason'),
+  const reason = type === 'suspend' && choiceField({ name: 'reason', label: t('measure.reason'),
     options: REASONS.map(name => ({ value: `SUSPENSION_REASON_${name}`, label: t(`measure.${name}`) })) });
   return {
     intro: t('measure.suspend.intro'), fields: [kind, person, institution, reason, fileField(), noteField()],
     changed: form => [person, institution].forEach(field => { field.element.hidden = chosenIn(form, 'kind') !== field.name; }),
-    transactions: values => [{ [verb]: { party: { [values.kind]: values[values.kind] }, reason: values.reason, file: values.file } }],
+    transactions: values => [{ [type]: { party: { [values.kind]: values[values.kind] }, reason: values.reason, file: values.file } }],
   };
 };
 
@@ -57,12 +57,12 @@ const withdraw = id => ({
 /** @type {Record<string, Measure>} */
 export const measures = { suspend: aboutParty('suspend'), lift_suspension: aboutParty('lift_suspension'), recover, withdraw_recovery: withdraw };
 
-/** @param {string} verb The nation is paid nothing, so it recovers nothing. */
-export const mayTake = verb => worksAs('counter', 'finance', 'approver') && (!verb.includes('recover') || me.office !== 'national');
+/** @param {string} type The nation is paid nothing, so it recovers nothing. */
+export const mayTake = type => worksAs('counter', 'finance', 'approver') && (!type.includes('recover') || me.office !== 'national');
 
-/** @type {(verb: string, subject: string, label?: string) => Element|false} Leads to a form that is filled in. */
-export const measureLink = (verb, subject, label) =>
-  mayTake(verb) && h('a.link', { href: `#/other/${verb}/${subject}` }, label || t(`verb.${verb}`));
+/** @type {(type: string, subject: string, label?: string) => Element|false} Leads to a form that is filled in. */
+export const measureLink = (type, subject, label) =>
+  mayTake(type) && h('a.link', { href: `#/other/${type}/${subject}` }, label || t(`type.${type}`));
 
 /** @type {(last: Api.Payment, all: Api.Payment[]) => *} A recovery may belong to an earlier payment of the bill. */
 function actionsOf({ payment, area, own, legs }, all) {

@@ -1,7 +1,7 @@
 // The lines of an office in a closed month, and what can be done with each.
 import { isConfirmed, linesOf } from '../lines.js';
 import { itemsOf, me, searchItems, worksAs } from './api.js';
-import { fieldsOf, isDone, verbOf } from './steps.js';
+import { fieldsOf, isDone, typeOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
 /** @typedef {import('../lines.js').AreaLine & {item?: Item, paidBy?: Item[]}} Line `item` is the open item that has this line. */
@@ -27,7 +27,7 @@ const keyOf = ({ payer, payee }) => `${payer} ${payee}`;
 export async function withPayments(book) {
   const lines = new Map(book.lines.map(line => [keyOf(line), { ...line, paidBy: /** @type {Item[]} */ ([]) }]));
   for (const item of (await searchItems({ term: `paid ${book.month}` })).items) {
-    const paid = item.steps.filter(step => verbOf(step) === 'pay_clearing' && isDone(step.result));
+    const paid = item.steps.filter(step => typeOf(step) === 'pay_clearing' && isDone(step.result));
     paid.forEach(step => lines.get(keyOf(fieldsOf(step)))?.paidBy.push(item));
   }
   return { ...book, lines: [...lines.values()] };

@@ -1,6 +1,6 @@
 // The English texts of the month's end.
 export const en = {
-  verb: {
+  type: {
     confirm_clearing: 'Confirm clearing lines', dispute_clearing: 'Dispute a line', pay_clearing: 'Mark a payment',
     recall_clearing: 'Recall a payment', confirm_recall: 'Confirm a recall', close_period: 'Close the month',
   },

@@ -16,9 +16,9 @@ import { workForm } from './work.js';
 /** @typedef {import('./form.js').Values} Values */
 /**
  * @typedef {object} Plan What an action asks for, and what it sends for each line.
- * @property {string} verb
+ * @property {string} type
  * @property {import('./work.js').Work['fields']} fields
- * @property {(line: Line, values: Values) => object} values The verb's fields beside the month and the two areas.
+ * @property {(line: Line, values: Values) => object} values The transaction type's fields beside the month and the two areas.
  */
 
 /** The most transactions of an item. */
@@ -46,20 +46,20 @@ const reasonField = () => choiceField({ name: 'reason', label: t('ask.reason'),
 
 /** @type {Record<Action, (single?: Line) => Plan>} Only confirmations and whole payments take more than a single line. */
 const PLANS = {
-  confirm: () => ({ verb: 'confirm_clearing', fields: [], values: line => ({ amount: plainYuan(line.amount) }) }),
+  confirm: () => ({ type: 'confirm_clearing', fields: [], values: line => ({ amount: plainYuan(line.amount) }) }),
   pay: single => ({
-    verb: 'pay_clearing', fields: [!!single && limitedAmount('paid', single.outstanding), referenceField()],
+    type: 'pay_clearing', fields: [!!single && limitedAmount('paid', single.outstanding), referenceField()],
     values: (line, { amount }) => ({ amount: amount || plainYuan(line.outstanding) }),
   }),
   dispute: () => ({
-    verb: 'dispute_clearing', fields: [reasonField(), fileField(), noteField()], values: (_, { reason, file }) => ({ reason, file }),
+    type: 'dispute_clearing', fields: [reasonField(), fileField(), noteField()], values: (_, { reason, file }) => ({ reason, file }),
   }),
   recall: single => ({
-    verb: 'recall_clearing', fields: [limitedAmount('recalled', single?.paid || 0), fileField(), noteField()],
+    type: 'recall_clearing', fields: [limitedAmount('recalled', single?.paid || 0), fileField(), noteField()],
     values: (_, { amount, file }) => ({ amount, file }),
   }),
-  withdraw: () => ({ verb: 'recall_clearing', fields: [fileField(), noteField()], values: (_, { file }) => ({ amount: '0.00', file }) }),
-  accept: () => ({ verb: 'confirm_recall', fields: [], values: line => ({ amount: plainYuan(line.recall) }) }),
+  withdraw: () => ({ type: 'recall_clearing', fields: [fileField(), noteField()], values: (_, { file }) => ({ amount: '0.00', file }) }),
+  accept: () => ({ type: 'confirm_recall', fields: [], values: line => ({ amount: plainYuan(line.recall) }) }),
 };
 
 /** @param {Line[]} lines Those that fit into one item. A province is divided only if it is too large by itself. */
@@ -140,9 +140,9 @@ export function actionPage({ month, lines }, action, payer, payee) {
   if (covered.length === 0) return formPage(month, subject, back, h('p', t('month.nothing')));
 
   const batch = firstBatch(covered);
-  const { verb, fields, values } = PLANS[action](single);
+  const { type, fields, values } = PLANS[action](single);
   /** @type {(some: Line[], typed: Values) => object[]} */
-  const transactions = (some, typed) => some.map(line => ({ [verb]: { month, payer: line.payer, payee: line.payee, ...values(line, typed) } }));
+  const transactions = (some, typed) => some.map(line => ({ [type]: { month, payer: line.payer, payee: line.payee, ...values(line, typed) } }));
   const intro = single ? [lineWords(single)] : omissions(action, all, covered, batch);
   if (!single && action === 'pay') intro.unshift(t('ask.whole', { count: count(batch.length), amount: yuan(totalOf(batch).outstanding) }));
   const disputed = batch.filter(line => line.disputes.length > 0).length;
@@ -156,6 +156,6 @@ export function actionPage({ month, lines }, action, payer, payee) {
 
 /** @param {string} month The nation's form that closes a month. */
 export const closePage = month => formPage(month, t('month.closable'), monthLink(month), focusedForm({
-  key: 'close', title: t('verb.close_period'), fields: [], close: () => go(monthLink(month)),
+  key: 'close', title: t('type.close_period'), fields: [], close: () => go(monthLink(month)),
   transactions: () => [{ close_period: { month } }],
 }));

@@ -8,7 +8,7 @@ import { count, fen, list, money, nameOf, sum, t, word, yuan } from '../words.js
 import { monthLink, monthWords } from './month-calendar.js';
 import { figureCell, groupName, headings, lineName, sumsByDirection } from './month-tables.js';
 import { refusalWords } from './refusals.js';
-import { eventsOf, fieldsOf, refusalOf, verbOf } from './steps.js';
+import { eventsOf, fieldsOf, refusalOf, typeOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
 /** @typedef {import('./explain.js').Explanation} Explanation */
@@ -40,7 +40,7 @@ function entryOf(step) {
   const [event = {}] = [...eventsOf(step, 'clearing_paid'), ...eventsOf(step, 'clearing_recalled')];
   const amount = fen(text);
   const toFund = fen(event.refilled || '0.00');
-  const action = ACTION_OF[verbOf(step)];
+  const action = ACTION_OF[typeOf(step)];
   const number = file || event.file;
   const refused = refusalOf(step);
   return {
@@ -149,7 +149,7 @@ function clearingTitle(item) {
   if (parts.length > 1) return t('entry.mixed');
   const [{ action, entries }] = parts;
   if (action === 'pay' && sum(entries, 'left') > 0) return t('entry.part');
-  return action === 'withdraw' ? t('act.withdraw') : t(`verb.${verbOf(item.steps[0])}`);
+  return action === 'withdraw' ? t('act.withdraw') : t(`type.${typeOf(item.steps[0])}`);
 }
 
 /** @param {Item} item */
@@ -191,8 +191,8 @@ async function explainClosing(item) {
 
 const clearing = { subject: clearingSubject, explain: explainClearing, title: clearingTitle };
 
-/** @type {Record<string, import('./explain.js').Verb>} */
-export const clearingVerbs = {
-  ...Object.fromEntries(Object.keys(ACTION_OF).map(verb => [verb, clearing])),
+/** @type {Record<string, import('./explain.js').TypeWords>} */
+export const clearingTypes = {
+  ...Object.fromEntries(Object.keys(ACTION_OF).map(type => [type, clearing])),
   close_period: { subject: item => monthWords(monthOf(item)), explain: explainClosing },
 };

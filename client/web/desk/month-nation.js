@@ -56,7 +56,7 @@ export async function closingTasks({ next: month, stage }) {
   if (stage !== 'over') return [];
   const items = await openItems(month);
   if (items.length) return items.map(item => itemTask(month, item));
-  const step = mayPrepare() ? { href: monthLink(month, 'close'), label: t('verb.close_period') }
+  const step = mayPrepare() ? { href: monthLink(month, 'close'), label: t('type.close_period') }
     : { href: monthLink(month, 'figures'), label: t('go.look') };
   return [{ kind: 'close', month, words: t('todo.close'), ...step }];
 }

@@ -1,6 +1,6 @@
 // The Chinese texts of the month's end.
 export const zh = {
-  verb: {
+  type: {
     confirm_clearing: '确认清算项', dispute_clearing: '提出异议', pay_clearing: '标记付款', recall_clearing: '申请撤回付款',
     confirm_recall: '同意撤回付款', close_period: '关账',
   },

@@ -3,7 +3,7 @@ export const en = {
   page: {
     office: 'Items', risks: 'Risks', other: 'More', settings: 'Settings',
   },
-  verb: {
+  type: {
     suspend: 'Suspend', lift_suspension: 'Lift a suspension', recover: 'Recover a payment or a premium',
     withdraw_recovery: 'Withdraw a recovery',
   },

@@ -3,7 +3,7 @@ export const zh = {
   page: {
     office: '业务台账', risks: '风险线索', other: '其他业务', settings: '参数',
   },
-  verb: {
+  type: {
     suspend: '暂停联网结算', lift_suspension: '解除暂停', recover: '追回付款或更正保费', withdraw_recovery: '撤回追回',
   },
   will: {

@@ -11,7 +11,7 @@ import { SETTINGS } from './setting-entries.js';
 import { settingWork } from './setting-form.js';
 import { focusForm, workForm } from './work.js';
 
-/** A verb belongs to the first group that fits. The page of the settings leads to those of none. */
+/** A transaction type belongs to the first group that fits. The page of the settings leads to those of none. */
 const GROUPS = {
   danger: /activate_rules|time_back|merge_area|account_keeping|^reverse|terminate/,
   abuse: /suspen|recover/,
@@ -23,15 +23,15 @@ const GROUPS = {
   persons: /person|coverage|status|retired/,
 };
 
-/** @param {string} verb */
-const groupOf = verb => Object.entries(GROUPS).find(([, pattern]) => pattern.test(verb))?.[0] || (verb in SETTINGS ? '' : 'registers');
+/** @param {string} type */
+const groupOf = type => Object.entries(GROUPS).find(([, pattern]) => pattern.test(type))?.[0] || (type in SETTINGS ? '' : 'registers');
 
-/** @type {import('../frame.js').Page} The address has a verb, and what it is about. */
+/** @type {import('../frame.js').Page} The address has a transaction type, and what it is about. */
 export async function otherPage([name, ...subject]) {
   const special = Object.keys(measures).filter(mayTake)
-    .map(verb => ({ name: verb, title: t(`verb.${verb}`), work: () => measures[verb](subject[0]) }));
-  const general = [...catalogue.values()].filter(verb => verb.is_offered && worksAs('counter', 'finance'))
-    .map(verb => ({ name: verb.name, title: labelOf(verb), work: () => verb.name in SETTINGS ? settingWork(verb.name, subject) : generalWork(verb) }));
+    .map(type => ({ name: type, title: t(`type.${type}`), work: () => measures[type](subject[0]) }));
+  const general = [...catalogue.values()].filter(type => type.is_offered && worksAs('counter', 'finance'))
+    .map(type => ({ name: type.name, title: labelOf(type), work: () => type.name in SETTINGS ? settingWork(type.name, subject) : generalWork(type) }));
   const chosen = [...special, ...general].find(task => task.name === name);
   if (chosen) {
     const page = name in SETTINGS ? 'settings' : 'other';

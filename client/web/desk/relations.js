@@ -19,9 +19,9 @@ const OF_AMOUNT = beside(['AMOUNT_OVERFLOW', 'BALANCE_EXCEEDED', 'BELOW_FLOOR', 
   'CORRECTION_TOO_LARGE'], 'amount');
 const OF_RELATION = beside(['RELATION_NOT_ACTIVE', 'RELATION_NOT_PENDING', 'AREA_CLOSED', 'QUOTA_EXPIRED'], 'relation');
 
-/** @type {(verb: string) => Task['work']} The form of a verb that has only a relation. */
-const onRelation = verb => (subject, chosen) => ({
-  fields: [relationField(subject, chosen)], transactions: ({ relation }) => [{ [verb]: { relation } }], fieldOf: OF_RELATION,
+/** @type {(type: string) => Task['work']} The form of a transaction type that has only a relation. */
+const onRelation = type => (subject, chosen) => ({
+  fields: [relationField(subject, chosen)], transactions: ({ relation }) => [{ [type]: { relation } }], fieldOf: OF_RELATION,
 });
 
 /** @type {Task['work']} */

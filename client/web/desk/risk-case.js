@@ -12,7 +12,7 @@ import { mayTake, measureLink } from './measures.js';
 import { monthWords } from './month-calendar.js';
 import { staffName } from './names.js';
 import { refusalWords } from './refusals.js';
-import { verbOf } from './steps.js';
+import { typeOf } from './steps.js';
 import { isOurs } from './tasks.js';
 import { workForm } from './work.js';
 
@@ -47,7 +47,7 @@ async function recoveriesOf(name, parts) {
     !isClerk(name) && searchItems({ term: name }, SEARCHED_ITEMS),
   ]);
   const all = [...waiting.filter(item => paymentsOf(item).some(id => listed.has(id))), ...(found ? found.items : [])];
-  return [...new Map(all.map(item => [item.id, item])).values()].filter(({ steps }) => verbOf(steps[0]) === 'recover');
+  return [...new Map(all.map(item => [item.id, item])).values()].filter(({ steps }) => typeOf(steps[0]) === 'recover');
 }
 
 /** @type {(name: string) => Promise<Api.Suspension|undefined>} */

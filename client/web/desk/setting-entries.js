@@ -205,12 +205,12 @@ function plainEntry(field) {
   };
 }
 
-/** @type {(verb: string) => Entry[]} */
-export function entriesOf(verb) {
-  if (verb === 'set_tariff') return [tariffEntry()];
-  if (verb === 'set_area_open') return [openingEntry()];
-  const { keys, date } = SETTINGS[verb];
-  const fields = (catalogue.get(verb)?.fields || []).filter(
+/** @type {(type: string) => Entry[]} */
+export function entriesOf(type) {
+  if (type === 'set_tariff') return [tariffEntry()];
+  if (type === 'set_area_open') return [openingEntry()];
+  const { keys, date } = SETTINGS[type];
+  const fields = (catalogue.get(type)?.fields || []).filter(
     ({ path, form }) => ![...keys, date].includes(path[0]) && form !== 'presence',
   );
   return fields.map(field => {
@@ -219,10 +219,10 @@ export function entriesOf(verb) {
   });
 }
 
-/** @type {(verb: string) => Array<{title: string, entries: Entry[]}>} Only the policy has more than one group. */
-export function groupsOf(verb) {
-  const entries = entriesOf(verb);
-  if (verb !== 'set_policy') return [{ title: '', entries }];
+/** @type {(type: string) => Array<{title: string, entries: Entry[]}>} Only the policy has more than one group. */
+export function groupsOf(type) {
+  const entries = entriesOf(type);
+  if (type !== 'set_policy') return [{ title: '', entries }];
   const patterns = Object.values(POLICY_GROUPS);
   return Object.keys(POLICY_GROUPS).map((group, at) => ({
     title: t(`setting.group.${group}`),

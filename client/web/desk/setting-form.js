@@ -45,12 +45,12 @@ function checkCalendar({ year, holidays = [], workdays = [] }) {
   if (field && key) throw new Mistake(field, t(key, { day, year }));
 }
 
-/** @type {(verb: string, given: string[]) => import('./tasks.js').Work} The address may have the values of its keys. */
-export function settingWork(verb, given) {
-  const { keys, date } = SETTINGS[verb];
+/** @type {(type: string, given: string[]) => import('./tasks.js').Work} The address may have the values of its keys. */
+export function settingWork(type, given) {
+  const { keys, date } = SETTINGS[type];
   const present = (/** @type {string} */ name) =>
     given[keys.indexOf(name)] || (name === 'province' && me.office.length === 2 ? me.office : undefined);
-  const naming = (catalogue.get(verb)?.fields || [])
+  const naming = (catalogue.get(type)?.fields || [])
     .filter(({ path }) => [...keys, date].includes(path[0]))
     .map(field =>
       fieldFor(field, {
@@ -59,7 +59,7 @@ export function settingWork(verb, given) {
         ...(field.path[0] === date && { label: t('setting.date') }),
       }),
     );
-  const groups = groupsOf(verb).map(({ title, entries }) => ({ title, rows: entries.map(rowOf) }));
+  const groups = groupsOf(type).map(({ title, entries }) => ({ title, rows: entries.map(rowOf) }));
   const rows = groups.flatMap(group => group.rows);
   /** @type {() => Record<string, string>} */
   const named = () => Object.fromEntries(naming.map(field => [field.name, valueSoFar(field)]));
@@ -72,7 +72,7 @@ export function settingWork(verb, given) {
   async function begin() {
     const names = named();
     const question = (asked = JSON.stringify(names));
-    const version = inForce(await versionsOf(verb, names), (date && Date.parse(names[date])) || now());
+    const version = inForce(await versionsOf(type, names), (date && Date.parse(names[date])) || now());
     for (const row of question === asked ? rows : []) {
       const text = row.entry.text(version);
       if (!isTouched(row) || row.control.value === text) beginWith(row.control, text);
@@ -110,7 +110,7 @@ export function settingWork(verb, given) {
       if (rows.every(({ entry }) => entry.show(before) === entry.show(after)))
         throw new Mistake('', t('setting.unchanged'));
       checkCalendar(after);
-      return [{ [verb]: after }];
+      return [{ [type]: after }];
     },
   };
 }

@@ -3,9 +3,9 @@ import { area } from '../areas.js';
 import { h } from '../dom.js';
 import { placeOf } from '../provinces.js';
 import { nameOf, t } from '../words.js';
-import { generalVerb } from './general-words.js';
+import { generalType } from './general-words.js';
 import { entriesOf, moment, ranges, startOf, unlessEnded } from './setting-entries.js';
-import { fieldsOf, verbOf } from './steps.js';
+import { fieldsOf, typeOf } from './steps.js';
 
 /** @typedef {import('./api.js').Version} Version */
 /** @typedef {import('./api.js').Item} Item */
@@ -24,7 +24,7 @@ export const scopeOf = ({ province, area: code, year, premium }) =>
 function changesOf({ steps, replacement }) {
   const after = replacement?.after || {};
   const before = unlessEnded(replacement?.before || {}, startOf(after));
-  return entriesOf(verbOf(steps[0]))
+  return entriesOf(typeOf(steps[0]))
     .filter(entry => entry.show(before) !== entry.show(after))
     .flatMap(entry => {
       const { label, show, days } = entry;
@@ -42,9 +42,9 @@ function changesOf({ steps, replacement }) {
 const dateOf = version =>
   startOf(version) ? t('setting.from', { time: moment(startOf(version)) }) : t('setting.approved');
 
-/** @type {import('./explain.js').Verb} */
-export const settingVerb = {
-  title: generalVerb.title,
+/** @type {import('./explain.js').TypeWords} */
+export const settingType = {
+  title: generalType.title,
   subject(item) {
     const after = item.replacement?.after || {};
     return [

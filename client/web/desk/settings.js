@@ -29,12 +29,12 @@ function rowOf({ label, show }, versions) {
   return h('tr', h('th', { scope: 'row' }, label), h('td', values[0], scheduled));
 }
 
-/** @type {(verb: string, keys: Version, title?: string) => Promise<Element[]>} */
-async function cardsOf(verb, keys, title = t(`setting.${verb}`)) {
-  const versions = await versionsOf(verb, keys);
-  const address = SETTINGS[verb].keys.map(key => `/${keys[/** @type {keyof Version} */ (key)]}`).join('');
-  const mayEdit = catalogue.get(verb)?.is_offered && worksAs('counter', 'finance');
-  return groupsOf(verb).map(group =>
+/** @type {(type: string, keys: Version, title?: string) => Promise<Element[]>} */
+async function cardsOf(type, keys, title = t(`setting.${type}`)) {
+  const versions = await versionsOf(type, keys);
+  const address = SETTINGS[type].keys.map(key => `/${keys[/** @type {keyof Version} */ (key)]}`).join('');
+  const mayEdit = catalogue.get(type)?.is_offered && worksAs('counter', 'finance');
+  return groupsOf(type).map(group =>
     h(
       'div.setting',
       h(
@@ -43,7 +43,7 @@ async function cardsOf(verb, keys, title = t(`setting.${verb}`)) {
         mayEdit &&
           h(
             'a.link',
-            { href: `#/settings/${verb}${address}`, 'aria-label': `${t('setting.edit')} ${group.title || title}` },
+            { href: `#/settings/${type}${address}`, 'aria-label': `${t('setting.edit')} ${group.title || title}` },
             t('setting.edit'),
           ),
       ),

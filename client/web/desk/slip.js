@@ -5,7 +5,7 @@ import { placeOf } from '../provinces.js';
 import { nameOf, second, t } from '../words.js';
 import { titleOf } from './explain.js';
 import { clerkName, officeName } from './names.js';
-import { verbOf } from './steps.js';
+import { typeOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
 /** @typedef {import('./explain.js').Explanation} Explanation */
@@ -17,7 +17,7 @@ export function decisions({ steps }) {
 }
 
 /** @param {Item} item The note of a payment is the bank's reference. */
-const noteName = ({ steps }) => t(verbOf(steps[0]) === 'pay_clearing' ? 'ask.reference' : 'form.note');
+const noteName = ({ steps }) => t(typeOf(steps[0]) === 'pay_clearing' ? 'ask.reference' : 'form.note');
 
 /** @param {Item} item Who has done what, and when. */
 export const record = item => facts([

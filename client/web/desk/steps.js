@@ -2,12 +2,12 @@
 
 /** @typedef {import('./api.js').Step} Step */
 
-/** @param {Step} step Its verb, such as `set_quota`. */
-export const verbOf = step => Object.keys(step.transaction).find(key => key !== 'caller' && key !== 'request_id') || '';
+/** @param {Step} step Its transaction type, such as `set_quota`. */
+export const typeOf = step => Object.keys(step.transaction).find(key => key !== 'caller' && key !== 'request_id') || '';
 
 /** @typedef {Api.AnyOf<Api.Transaction[keyof Api.Transaction]>} Fields */
-/** @type {(step: Step) => Fields} The fields of its verb. */
-export const fieldsOf = step => Object(step.transaction)[verbOf(step)];
+/** @type {(step: Step) => Fields} The fields of its transaction type. */
+export const fieldsOf = step => Object(step.transaction)[typeOf(step)];
 
 /** @type {<Kind extends keyof Api.Event>(step: Step, kind: Kind) => Api.Event[Kind][]} Its events of a kind: those of the result, or else of the forecast. */
 export const eventsOf = (step, kind) =>

@@ -94,7 +94,7 @@ export const zh = {
   },
 
   // An item in words.
-  verb: {
+  type: {
     propose_relation: '绑定亲属', enrol_and_propose: '绑定亲属', accept_relation: '接受共济申请', decline_relation: '拒绝或撤回共济申请',
     accept_offer: '确认额度', activate_wallet: '开通医保钱包', set_quota: '设置额度', release_relation: '解除共济关系',
     pay_premium: '缴纳保费', recall_import: '收回误设额度', register_death: '登记死亡', date_death: '更正死亡日期',

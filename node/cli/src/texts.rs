@@ -355,11 +355,12 @@ fn every_error_can_be_shown_in_chinese() {
 #[test]
 fn every_problem_of_a_field_can_be_shown_in_chinese() {
     // Every field error begins with one of these words.
-    let verbs = ["is ", "has ", "does ", "looks ", "must ", "names ", "needs "];
+    let beginnings = ["is ", "has ", "does ", "looks ", "must ", "names ", "needs "];
     let mut problems = BTreeSet::new();
     for text in sources("node/wire/src") {
         let strings = text.match_indices('"').filter_map(|(offset, _)| leading_string(&text[offset..]));
-        problems.extend(strings.filter(|text| verbs.iter().any(|verb| text.starts_with(verb))));
+        problems
+            .extend(strings.filter(|text| beginnings.iter().any(|beginning| text.starts_with(beginning))));
     }
     assert!(problems.len() > 30, "{problems:?}");
     problems.retain(|text| in_chinese(|| chinese(text)).is_none());

@@ -387,7 +387,7 @@ fn everything_has_these_bytes() {
     for (actual, expected) in now.lines().zip(golden.lines()) {
         assert_eq!(
             actual, expected,
-            "scripts/golden.sh adds verbs; for other bytes, see \"Add a field\" in CONTRIBUTING.md"
+            "scripts/golden.sh adds transaction types; for other bytes, see \"Add a field\" in CONTRIBUTING.md"
         );
     }
     assert_eq!(now.lines().count(), golden.lines().count());

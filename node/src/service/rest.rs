@@ -291,8 +291,10 @@ async fn handle_post(
         .map(|key| key.to_str().unwrap_or_default().trim_matches('"').to_owned());
     match method.input().get_field_by_name("transaction") {
         Some(field) => {
-            let mut transaction =
-                parse(&field.kind().as_message().expect("each verb's field is a message").clone(), body)?;
+            let mut transaction = parse(
+                &field.kind().as_message().expect("each transaction type's field is a message").clone(),
+                body,
+            )?;
             set_request_id(&mut transaction, key, method.name() == "Submit")?;
             message.set_field(&field, Value::Message(transaction));
         }

@@ -78,7 +78,7 @@ public class Claims implements Settlements {
         });
     }
 
-    /** A message about a bill has its verb, the bill's number, the patient's identity number, and maybe an amount. */
+    /** A message about a bill has its action, the bill's number, the patient's identity number, and maybe an amount. */
     private static Object serve(String[] words) throws Exception {
         switch (words[0]) {
             case "settle":

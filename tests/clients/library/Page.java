@@ -26,7 +26,7 @@ import org.springframework.web.bind.annotation.*;
  * <p>library.py replaces each comment that begins with "page:" by the example that has its words.
  */
 public class Page {
-    static void verbs(Client hospital, String day) throws Exception {
+    static void transactionTypes(Client hospital, String day) throws Exception {
         Transaction payment = hospital.prepare(Scenes.settle("5.00", "page").toBuilder().setBill("B-page").build());
         Scenes.expect(Answer.Outcome.DONE, hospital.submit(payment));
         // page: GetBillRequest
@@ -139,7 +139,7 @@ public class Page {
 
     public static void main(String[] arguments) throws Exception {
         try (Client hospital = Scenes.client(Scenes.NODES, Scenes.CERTS)) {
-            verbs(hospital, arguments[1]);
+            transactionTypes(hospital, arguments[1]);
             feed(hospital, Long.parseLong(arguments[0]));
             spring(hospital);
             platform(hospital, PersonKey.read(Paths.get("person.key")), System.getenv("FATHER"));

@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.Scanner;
 
 /** Prepares and submits each line of `gongji submit --example all`, and prints its outcome, for library.py. */
-public class Verbs {
+public class TransactionTypes {
     public static void main(String[] arguments) throws Exception {
         Certificates certificates = Certificates.in(Paths.get(System.getenv("GONGJI_CERTS")));
         try (Client ledger = Client.of(System.getenv("GONGJI_ADDR"), certificates).within(Duration.ofMinutes(2))) {

@@ -110,7 +110,7 @@ impl Country {
 
     /// Sends transactions about the clearing of a month as one item. Nothing may prevent them.
     pub async fn demand_together(&mut self, role: &Role, transaction_type: &str, fields: &[Value]) {
-        let team = Team::of(role, transaction_type).expect("the desk offers the verb");
+        let team = Team::of(role, transaction_type).expect("the desk offers the transaction type");
         if !fields.is_empty() {
             let results = self.ask_at_desk(team, transaction_type, fields).await;
             self.ensure(results.is_ok(), &format!("{transaction_type} must not be refused"));

@@ -7,7 +7,7 @@ import createClient from 'openapi-fetch';
 import { Agent, setGlobalDispatcher } from 'undici';
 import type { components, paths } from './made.mjs';
 
-type Verb = Partial<components['schemas']['Transaction']>;
+type Call = Partial<components['schemas']['Transaction']>;
 
 const [ca, cert, key] = ['ca.crt', 'platform.crt', 'platform.key'].map(name => readFileSync(`app/${name}`));
 setGlobalDispatcher(new Agent({ connect: { ca, cert, key } }));
@@ -22,13 +22,13 @@ async function answer<T>(call: Promise<{ data?: T; error?: unknown }>): Promise<
   return data ?? assert.fail(JSON.stringify(error));
 }
 
-const hers = (verb: Verb) => ({ ...verb, caller: { person: daughter } });
+const hers = (call: Call) => ({ ...call, caller: { person: daughter } });
 const others = (...words: string[]) => execFileSync('other-parties.sh', words);
 
-async function send(verb: Verb) {
+async function send(call: Call) {
   const { request_id } = await answer(client.GET('/v2/request-id'));
   const params = { header: { 'Idempotency-Key': request_id } };
-  return (await answer(client.POST('/v2/transactions', { params, body: hers(verb) }))).result!;
+  return (await answer(client.POST('/v2/transactions', { params, body: hers(call) }))).result!;
 }
 
 async function family(): Promise<string[]> {

@@ -25,8 +25,8 @@ def read(operation: str, *path: str, **parameters: Any) -> Any:
     return call(operation, *path, gongji_person=daughter, **parameters)
 
 
-def hers(**verb: Any) -> Any:
-    return models.Transaction(caller=models.Caller(person=daughter), **verb)
+def hers(**fields: Any) -> Any:
+    return models.Transaction(caller=models.Caller(person=daughter), **fields)
 
 
 def send(transaction: Any) -> Any:

@@ -7,8 +7,8 @@ import java.util.*;
 /**
  * Writes the Java code of the API: Generate PROTOC DESCRIPTORS OUT.
  *
- * <p>protoc writes the messages. This program writes the interface LedgerCalls, with a method for each verb and each
- * query, and its implementation Calls.
+ * <p>protoc writes the messages. This program writes the interface LedgerCalls, with a method for each transaction type
+ * and each query, and its implementation Calls.
  */
 public class Generate {
     /** The number of the option `get` in options.proto. Methods with it only read. */
@@ -41,7 +41,7 @@ public class Generate {
             // The option does not stand in the files, because it would rename the classes that others have made from them.
             file.getOptionsBuilder().setJavaMultipleFiles(true);
             command.add(file.getName());
-            verbs(file.build());
+            transactionTypes(file.build());
             queries(file.build());
         }
         Files.write(set, api.build().toByteArray());
@@ -50,14 +50,14 @@ public class Generate {
         write(out.resolve("gongji/client/LedgerCalls.java"),
             "import java.util.function.Consumer;",
             "",
-            "/** The verbs and queries of a {@link LedgerClient}. */",
+            "/** The transaction types and queries of a {@link LedgerClient}. */",
             "public interface LedgerCalls {" + DECLARATIONS + "}");
         write(out.resolve("gongji/client/Calls.java"),
             "import com.google.protobuf.Message;",
             "import com.google.protobuf.Parser;",
             "import java.util.function.Consumer;",
             "",
-            "/** The verbs and queries of a {@link Client}. */",
+            "/** The transaction types and queries of a {@link Client}. */",
             "public abstract class Calls implements LedgerCalls {",
             "    Calls() {}",
             "",
@@ -77,7 +77,7 @@ public class Generate {
         files.put(name, file);
     }
 
-    private static void verbs(FileDescriptorProto file) {
+    private static void transactionTypes(FileDescriptorProto file) {
         for (int m = 0; m < file.getMessageTypeCount(); m++) {
             DescriptorProto message = file.getMessageType(m);
             if (!message.getName().equals("Transaction")) continue;

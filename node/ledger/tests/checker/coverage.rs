@@ -234,7 +234,7 @@ impl Coverage {
         let cases = CASES.iter().filter(|(transaction_type, case)| !self.has_case(*transaction_type, case));
         missed.extend(cases.map(|(transaction_type, case)| format!("{transaction_type:?}: {case}")));
         if self.at_counter.len() < COUNTER_TYPE_COUNT {
-            missed.push(format!("other verbs at a counter than {:?}", self.at_counter));
+            missed.push(format!("other transaction types at a counter than {:?}", self.at_counter));
         }
         if self.repeated == 0 {
             missed.push("a repeated request".to_string());
@@ -259,7 +259,7 @@ impl Coverage {
     }
 
     pub fn print(&self) {
-        println!("{:<20} {:>9}  refused", "verb", "done");
+        println!("{:<20} {:>9}  refused", "transaction type", "done");
         for (transaction_type, _) in TransactionType::ALL {
             let given = self.refused.iter().filter(|((of, _), _)| of == transaction_type);
             let mut given: Vec<(u64, &str)> =

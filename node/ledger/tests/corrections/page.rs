@@ -59,7 +59,7 @@ impl Page {
         let general = text.lines().filter(|line| line.starts_with("* ")).flat_map(labels).collect();
         let page = Page { rows, general, commands };
         let count: usize = page.rows.iter().map(|row| row.mistakes.len()).sum();
-        assert_eq!(page.transaction_types().len(), count, "{name} has two rows for one verb");
+        assert_eq!(page.transaction_types().len(), count, "{name} has two rows for one transaction type");
         for label in labels(&text) {
             assert!(text.contains(&format!("\n[{label}]: ")), "{name} does not define the link {label}");
         }

@@ -28,9 +28,10 @@ impl Sender {
             TransactionType::Plain => {
                 plain_transaction_types[usize::from(type_pick) % plain_transaction_types.len()]
             }
-            transaction_type => {
-                Call::NAMES.iter().position(|name| *name == format!("{transaction_type:?}")).expect("a verb")
-            }
+            transaction_type => Call::NAMES
+                .iter()
+                .position(|name| *name == format!("{transaction_type:?}"))
+                .expect("a transaction type"),
         };
         let picks = plan.picks.into_iter().cycle();
         let mut picks = Picks { sender: self, model, transaction_type, picks, parties: vec![] };

@@ -77,7 +77,7 @@ impl Sender {
                     Call::PayClearing(PayClearing { month, payer, payee, amount }),
                 )
             }
-            other => panic!("{other:?} is no verb of clearing"),
+            other => panic!("{other:?} is no transaction type of clearing"),
         }
     }
 

@@ -116,7 +116,7 @@ impl Sender {
                 };
                 return (by, Call::ApplyTransfer(ApplyTransfer { person, to }));
             }
-            other => panic!("{other:?} is no verb of persons"),
+            other => panic!("{other:?} is no transaction type of persons"),
         };
         (agency, call)
     }

@@ -80,7 +80,7 @@ impl Sender {
                 let direct = proposal.direct;
                 (donor, ImportRelation { donor, beneficiary, kinship, since, direct }.into())
             }
-            other => panic!("{other:?} is no verb of a province's book"),
+            other => panic!("{other:?} is no transaction type of a province's book"),
         };
         let home_area =
             model.persons.get(&owner).map_or(area(0), |insured| insured.account.unwrap_or(insured.area));

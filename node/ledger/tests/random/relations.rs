@@ -116,7 +116,7 @@ impl Sender {
                 Caller::Person(if variation > 150 { beneficiary } else { donor }),
                 Call::ReleaseRelation(ReleaseRelation { relation }),
             ),
-            other => panic!("{other:?} is no verb of relations"),
+            other => panic!("{other:?} is no transaction type of relations"),
         }
     }
 

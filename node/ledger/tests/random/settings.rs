@@ -118,7 +118,7 @@ impl Sender {
                     if variation.is_multiple_of(2) { Caller::National } else { Caller::Province(province) };
                 return (by, Call::SetProvinceTerms(SetProvinceTerms { province, effective, terms }));
             }
-            other => panic!("{other:?} is no verb of the nation"),
+            other => panic!("{other:?} is no transaction type of the nation"),
         };
         (Caller::National, call)
     }

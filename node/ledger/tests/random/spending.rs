@@ -77,7 +77,7 @@ impl Sender {
                 let (by, original) = self.pick_original(model, plan.picks);
                 (by, Call::Reverse(Reverse { original }))
             }
-            other => panic!("{other:?} is no verb of spending"),
+            other => panic!("{other:?} is no transaction type of spending"),
         }
     }
 

@@ -255,7 +255,7 @@ impl Source for CommandReader<'_, '_> {
     fn choice(&mut self, field: &str, variants: &'static [&'static str]) -> Result<usize> {
         if variants == Call::NAMES {
             let known = variants.iter().position(|name| kebab_case(name) == self.transaction_type);
-            return known.ok_or_else(|| error(format!("no verb `{}`", self.transaction_type)));
+            return known.ok_or_else(|| error(format!("no transaction type `{}`", self.transaction_type)));
         }
         let word = self.word(field)?;
         if let Some(known) = variants.iter().position(|name| kebab_case(name) == word) {

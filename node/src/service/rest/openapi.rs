@@ -307,8 +307,8 @@ fn document(routes: &[Route]) -> Value {
     let mut paths = Map::new();
     for Route { path, method, is_post } in routes {
         let operation = operation(&mut schemas, path, method, *is_post);
-        let verb = if *is_post { "post" } else { "get" };
-        paths.insert(to_v2_path(path), json!({verb: operation}));
+        let http_method = if *is_post { "post" } else { "get" };
+        paths.insert(to_v2_path(path), json!({http_method: operation}));
     }
     let text = json!({"type": "string"});
     let id = json!({"type": "object", "properties": {"request_id": text}, "required": ["request_id"], "additionalProperties": true});

@@ -76,7 +76,7 @@ fn attribution(line: &Value) -> Attribution {
         approver: sender["approver"].as_str().filter(|login| !login.is_empty()).map(String::from),
         transaction_type: keys
             .find(|key| !["request_id", "caller"].contains(&key.as_str()))
-            .expect("a verb")
+            .expect("a transaction type")
             .clone(),
         outcome: text(&line["outcome"]).into(),
     }

@@ -219,8 +219,8 @@ fn every_transaction_type_and_every_flag_has_help_in_both_languages() {
     let text = |text: Option<&clap::builder::StyledStr>| text.expect("a text").to_string();
     let is_chinese = |text: &str| text.starts_with(|letter| letter >= '\u{3000}') && !text.contains('_');
     for transaction_type in offered_transaction_types() {
-        let [english, chinese] =
-            [&english, &chinese].map(|send| send.find_subcommand(&transaction_type.command).expect("a verb"));
+        let [english, chinese] = [&english, &chinese]
+            .map(|send| send.find_subcommand(&transaction_type.command).expect("a transaction type"));
         assert!(
             !transaction_type.summary.is_empty() && !transaction_type.description.is_empty(),
             "{} has no comment",

@@ -81,11 +81,11 @@ mod tests {
             let read = crate::json::read::<v1::Transaction>(&line);
             assert!(read.is_ok() && !line.contains(":null"), "{line}: {read:?}");
         }
-        let generated = generated_example("settle").expect("a verb");
+        let generated = generated_example("settle").expect("a transaction type");
         assert!(
             crate::json::read::<v1::Transaction>(&generated).is_ok_and(|read| read.call.is_some()),
             "{generated}"
         );
-        assert!(example("setle").expect_err("no verb").why[0].contains("settle"));
+        assert!(example("setle").expect_err("no transaction type").why[0].contains("settle"));
     }
 }

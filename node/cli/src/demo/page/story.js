@@ -80,11 +80,11 @@ async function ask(path, body) {
 
 /**
  * Sends a transaction of her app. If it is not done, the headline says why.
- * @param {Record<string, unknown>} verb
+ * @param {Record<string, unknown>} call
  * @returns {Promise<boolean>} True if it was done.
  */
-async function send(verb) {
-  const { done, refused, declined, malformed } = await ask('send', { caller: { person: now.family.daughter }, ...verb });
+async function send(call) {
+  const { done, refused, declined, malformed } = await ask('send', { caller: { person: now.family.daughter }, ...call });
   if (refused) say('refused', { why: refused });
   // Amounts are all that the visitor writes.
   else if (!done) say(declined ? 'declined' : malformed ? 'noAmount' : 'unknown');

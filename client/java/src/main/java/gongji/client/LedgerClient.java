@@ -8,8 +8,8 @@ import java.util.Optional;
 /**
  * All calls of a {@link Client}. Code that depends on this interface can be tested without nodes.
  *
- * <p>Later versions add methods for new verbs and queries. A fake from a mocking library or {@link java.lang.reflect.Proxy}
- * needs no change then.
+ * <p>Later versions add methods for new transaction types and queries. A fake from a mocking library or
+ * {@link java.lang.reflect.Proxy} needs no change then.
  */
 public interface LedgerClient extends LedgerCalls, AutoCloseable {
     /** Returns a client that prepares transactions of this caller. As a person, it also reads for this person. */
