@@ -99,6 +99,11 @@ impl Export {
         )
     }
 
+    /// Gives a loaded export whose record is gone the widest range, so that it never passes for kept.
+    pub fn replace_missing_indexes(&self) -> Result<(), CliError> {
+        if self.indexes_path().exists() { Ok(()) } else { self.record_indexes(0, u64::MAX, false) }
+    }
+
     /// True if any load of it has succeeded.
     pub fn was_loaded(&self) -> bool {
         std::fs::read_to_string(self.indexes_path()).is_ok_and(|text| text.contains("loaded"))

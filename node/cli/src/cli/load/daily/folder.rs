@@ -193,9 +193,11 @@ impl Folder {
     /// Moves the exports that a restore has lost back to `pending`.
     pub fn requeue_lost(&self, losses: &[Loss]) -> Result<(), CliError> {
         let failed = self.failed()?.into_iter().filter(|export| !export.was_loaded());
-        for export in
-            self.exports(LOADED_DIR)?.into_iter().chain(failed).filter(|export| export.is_lost(losses))
-        {
+        let loaded = self.exports(LOADED_DIR)?;
+        if !losses.is_empty() {
+            loaded.iter().try_for_each(Export::replace_missing_indexes)?;
+        }
+        for export in loaded.into_iter().chain(failed).filter(|export| export.is_lost(losses)) {
             rename(
                 &export.folder,
                 &self.path.join(PENDING_DIR).join(export.folder.file_name().unwrap_or_default()),
