@@ -307,10 +307,11 @@ impl Node {
         }
         self.shared.consensus.shutdown().await;
         let state = self.shared.state.clone();
+        let scrub = self.shared.tasks.scrub.clone();
         let checkpoint = host::blocking(move || {
             let result = state.checkpoint();
             state.close();
-            result
+            result.and_then(|()| scrub.save_members())
         });
         if let Err(fault) = checkpoint.await.unwrap_or_else(|error| Err(error.into())) {
             tracing::warn!(%fault, "no last checkpoint: the next start replays the log");

@@ -39,9 +39,11 @@ impl FormerDirectory {
         self.0.cluster().map(wire::cluster_to_proto)
     }
 
-    /// The members of that cluster, as far as the node has saved them.
-    pub fn members(&self) -> BTreeMap<NodeId, Member> {
-        load_members(&self.0.path).unwrap_or_default()
+    /// The members of that cluster. There are none if the node has never run in one, and they are unknown if
+    /// it has lost their file.
+    pub fn members(&self) -> Option<BTreeMap<NodeId, Member>> {
+        let has_run = self.cluster().is_some() && self.0.path.join("log").exists();
+        if has_run { load_members(&self.0.path) } else { Some(BTreeMap::new()) }
     }
 
     /// Renames the directory, which may have payments that the restore has lost. Returns its new path.

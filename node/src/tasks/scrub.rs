@@ -153,7 +153,11 @@ impl ScrubTask {
         for damage in [version_damage, vote_damage].into_iter().flatten() {
             self.state.record_repair(&damage, "written again");
         }
+        self.save_members()
+    }
 
+    /// Brings the file `MEMBERS` up to date. It may block.
+    pub fn save_members(&self) -> Result<(), Fault> {
         // A node that has stopped no longer has its directory.
         let members = self.consensus.status().members;
         self.data_dir.with(|dir| save_members(&dir.path, &members)).unwrap_or(Ok(()))

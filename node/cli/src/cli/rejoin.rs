@@ -89,7 +89,15 @@ async fn check_old_cluster_stopped(
     cluster: &str,
     like: &Connection,
 ) -> Result<(), CliError> {
-    let members = former.members();
+    let members = former.members().ok_or_else(|| {
+        CliError::new(
+            Exit::WrongCluster,
+            tr!("this node does not know the other members, and cannot ask if they still run"),
+        )
+        .next(tr!(
+            "make sure that the old cluster has stopped, rename the data directory, and run this again"
+        ))
+    })?;
     let runs = async |member: &Member| {
         let address = like.with_same_scheme(&member.api);
         let node = connect_to_node(&address, like.keyring.as_ref(), &Purpose::Operate).await.ok()?;

@@ -39,6 +39,10 @@ async fn nodes_keep_their_ids_and_the_two_clusters_never_mix() {
     let rehearsal =
         crate::restore::start(dir.path(), 11_000_002, &["restore", "--from", text(&backup)]).await;
     rejoin(second, &rehearsal.address()).await.failed(9, "the old cluster still runs");
+    let [members, aside] = ["MEMBERS", "MEMBERS.aside"].map(|name| second.data_dir.join(name));
+    std::fs::rename(&members, &aside).expect("lost");
+    rejoin(second, &rehearsal.address()).await.failed(9, "cannot ask if they still run");
+    std::fs::rename(&aside, &members).expect("found again");
     shutdown([rehearsal.node, old.node]).await;
 
     std::fs::remove_dir_all(&first.data_dir).expect("lost");
