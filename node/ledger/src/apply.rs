@@ -14,7 +14,7 @@ use crate::limits::MAX_ENTRY_TRANSACTIONS;
 use crate::rules::{Call, RuleResult, TOMBSTONE_FINGERPRINT, Transaction, ensure, hint};
 use crate::sender::Senders;
 use crate::stamp::At;
-use crate::state::{PREFETCH_WIDTH, RequestRecord, State};
+use crate::state::{PREFETCH_WIDTH, Prefetch, RequestRecord, State};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
@@ -38,7 +38,7 @@ pub fn apply_with_senders(
     senders: &Senders,
 ) -> Vec<Answer> {
     assert!(transactions.len() <= MAX_ENTRY_TRANSACTIONS, "an entry of {} transactions", transactions.len());
-    prefetch_from_disk(state, at.stamp, transactions);
+    Prefetch::exclusive(state, |prefetch| prefetch_from_disk(prefetch, at.stamp, transactions));
     state.begin_entry(at);
     let mut answers = Vec::with_capacity(transactions.len());
     for chunk in transactions.chunks(PREFETCH_WIDTH) {

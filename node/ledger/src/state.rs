@@ -108,8 +108,8 @@ pub use scheme::{
 pub use submission::{SenderKeyRecord, SenderLink, SubmissionRecord};
 pub use suspension::Suspension;
 pub use tables::{
-    EVICTION_STEPS, EvictableMap, HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, Map, Part, PartName, RecordNo,
-    Storage, StoredKey, Table,
+    EVICTION_STEPS, EvictableMap, HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, Map, Part, PartName, Prefetch,
+    RecordNo, Storage, StoredKey, Table,
 };
 pub(crate) use tables::{KeySet, PREFETCH_WIDTH, PrefetchVec};
 

@@ -81,7 +81,7 @@ impl Inner {
     fn is_checkpoint_due(&self) -> bool {
         let mut threshold = self.settings.checkpoint_transactions;
         if *self.memory_pressure.lock() >= MemoryPressure::High {
-            threshold /= CHECKPOINT_SPEEDUP_WHEN_FULL;
+            threshold = self.settings.max_dirty_transactions().min(threshold / CHECKPOINT_SPEEDUP_WHEN_FULL);
         }
         self.pending_transactions.load(Ordering::Relaxed) >= threshold.max(1)
     }

@@ -36,11 +36,12 @@
 //! that. To make stalls rare, its records are fetched while it is being replicated:
 //!
 //! 1. `raft/prefetch.rs` of the node starts a task for each entry that reaches the log.
-//! 2. `apply/prefetch.rs` of this crate runs [`retry`] around two kinds of work that change nothing.
-//! 3. One is `apply/prefetch.rs` of the ledger, which touches the records that a payment needs: patient,
-//!    relations, donors. The other is a dry run, for the transaction types that have no such list.
-//! 4. Each of their misses reads blocks as above. When the entry's turn comes, all that it needs is in
-//!    memory.
+//! 2. `apply/prefetch.rs` of the ledger names the records that a payment needs, step by step: patient,
+//!    relations, donors. Those of each step are read and decoded together, without the lock.
+//! 3. Dry runs find the records of the transaction types that have no such list. Their misses are retried as
+//!    above.
+//!
+//! When the entry's turn comes, all that it needs is in memory.
 //!
 //! Prefetching decides nothing, so a wrong guess costs only time. The ledger's `cpu_prefetch.rs` has no part
 //! in this: it loads records that are in memory into the processor's cache.

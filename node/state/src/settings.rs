@@ -1,5 +1,6 @@
 //! The settings of a state, and the eviction of records that exceed its memory budget.
 
+use crate::store::parallel::cores;
 use crate::{ReadMetrics, Steps};
 use ledger::state::EVICTION_STEPS;
 use std::time::Duration;
@@ -35,6 +36,10 @@ pub struct StateSettings {
     pub checkpoint_timeout: Duration,
     /// The time in which all files of the node are read once, to find damage.
     pub scrub_interval: Duration,
+    /// The number of threads of an audit or of another long scan. By default, payments keep half of the cores.
+    pub scan_threads: usize,
+    /// The interval at which new entries of the journal are added to the index of feeds.
+    pub feed_index_interval: Duration,
     /// Receives the progress in percent while the indexes are being built, and `None` afterwards.
     pub index_percent: watch::Sender<Option<u64>>,
     /// A callback for every step of writing. Tests use it to simulate crashes.
@@ -57,6 +62,8 @@ impl Default for StateSettings {
             open_timeout: Duration::from_secs(30),
             checkpoint_timeout: Duration::from_secs(120),
             scrub_interval: Duration::from_secs(7 * 24 * 3_600),
+            scan_threads: cores().div_ceil(2),
+            feed_index_interval: Duration::from_millis(100),
             index_percent: watch::Sender::new(None),
             steps: Steps::default(),
             reads: ReadMetrics::default(),
@@ -71,6 +78,17 @@ const AUDIT_MEMORY_BYTES: usize = 1 << 30;
 
 /// The size of the block cache if the node has no memory limit.
 const BLOCK_CACHE_BYTES: usize = 128 << 20;
+
+/// With fewer of the newest entries in memory, even readers that keep up would decode each one again.
+const MIN_RECENT_JOURNAL_BYTES: usize = 3 << 19;
+/// The memory for the records that a bill adds and changes, roughly.
+const DIRTY_BYTES_PER_TRANSACTION: usize = 2 << 10;
+/// The memory that dirty records may always take. With less, a node would do little but write checkpoints.
+const MIN_DIRTY_BYTES: usize = 40 << 20;
+/// Each time that the records exceed their budget by this much, eviction takes one step more at a time.
+const EXCESS_BYTES_PER_STEP: usize = 16 << 20;
+/// The most steps of eviction at a time, during which the ledger is locked.
+const MAX_STEPS_AT_A_TIME: usize = 8;
 
 /// The number of eviction steps in two rounds of the CLOCK hand. The first round only clears the used bit of
 /// a record, and the second one evicts it.
@@ -90,7 +108,11 @@ pub(crate) enum MemoryPressure {
 impl StateSettings {
     /// The settings of a command that restores, verifies or audits a state.
     pub fn offline() -> StateSettings {
-        StateSettings { memory_bytes: Some(OFFLINE_MEMORY_BYTES), ..StateSettings::default() }
+        StateSettings {
+            memory_bytes: Some(OFFLINE_MEMORY_BYTES),
+            scan_threads: cores(),
+            ..StateSettings::default()
+        }
     }
 
     /// The settings for the records that an audit reads.
@@ -103,7 +125,19 @@ impl StateSettings {
         self.memory_bytes.map_or(BLOCK_CACHE_BYTES, |bytes| bytes / 16)
     }
 
-    /// Does one step of eviction if the records exceed their budget. Returns the pressure before that step.
+    /// The encoded size of the newest journal entries that stay in memory.
+    pub(crate) fn recent_journal_bytes(&self) -> usize {
+        let share = self.memory_bytes.map_or(usize::MAX, |bytes| MIN_RECENT_JOURNAL_BYTES.max(bytes / 128));
+        self.journal_recent_bytes.min(share)
+    }
+
+    /// The number of transactions whose records may wait for a checkpoint when memory is full.
+    pub(crate) fn max_dirty_transactions(&self) -> u64 {
+        let bytes = self.memory_bytes.map_or(usize::MAX, |bytes| MIN_DIRTY_BYTES.max(bytes / 4));
+        (bytes / DIRTY_BYTES_PER_TRANSACTION) as u64
+    }
+
+    /// Evicts some records if they exceed their budget. Returns the pressure before that.
     pub(crate) fn evict(&self, ledger: &mut ledger::State) -> MemoryPressure {
         let Some(memory) = self.memory_bytes else { return MemoryPressure::Low };
         let bytes = ledger.resident_bytes();
@@ -115,7 +149,12 @@ impl StateSettings {
         }
         ledger.keep_whole_chunks(false);
         ledger.evict();
-        if bytes <= budget + budget / 8 { MemoryPressure::High } else { MemoryPressure::Critical }
+        let Some(excess) = bytes.checked_sub(budget + budget / 8 + 1) else { return MemoryPressure::High };
+        // With a small budget, one step evicts fewer records than an entry or a query reads.
+        for _ in 0..(excess / EXCESS_BYTES_PER_STEP).min(MAX_STEPS_AT_A_TIME - 1) {
+            ledger.evict();
+        }
+        MemoryPressure::Critical
     }
 
     /// Evicts unused records until the rest fits into the budget, or no more can be evicted.

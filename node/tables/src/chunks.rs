@@ -5,13 +5,15 @@
 //! copies it (`chunks/image.rs`).
 //!
 //! A record may be evicted once it is stored (`chunks/cache.rs`). The next read of it fetches its chunk from
-//! storage, and rules do not notice this. After a start, only the last chunk is resident.
+//! storage, and rules do not notice this. After a start, only the last chunk is resident. A prefetch reads
+//! records before anybody misses them (`chunks/read.rs`).
 //!
 //! A *row id* is the position of a record in its table, and an *offset* its position in its chunk.
 
 mod cache;
 mod group;
 mod image;
+mod read;
 mod records;
 mod set;
 #[cfg(test)]
@@ -76,6 +78,8 @@ pub struct Chunks<T> {
     changed: Vec<usize>,
 
     // Images.
+    /// The number of images that have begun.
+    images_begun: u64,
     /// The number of chunks in the last image.
     imaged_chunks: usize,
     /// Full chunks that have changed since the last image.
@@ -111,6 +115,7 @@ impl<T> Default for Chunks<T> {
             tail: Vec::new(),
             tail_marks: ChangeMarks::default(),
             changed: Vec::new(),
+            images_begun: 0,
             imaged_chunks: 0,
             dirty: ChunkSet::default(),
             image_pending: ChunkSet::default(),

@@ -108,8 +108,9 @@ pub mod sixteen {
 
 /// A serde adapter that copies a byte string at once, which is much faster than byte by byte.
 pub mod raw {
-    use alloc::vec::Vec;
-    use serde::{Deserialize, Deserializer, Serializer};
+    use core::fmt;
+    use serde::de::Visitor;
+    use serde::{Deserializer, Serializer};
     use smallvec::SmallVec;
 
     /// Writes the bytes.
@@ -121,7 +122,21 @@ pub mod raw {
     pub fn deserialize<'de, D: Deserializer<'de>, const N: usize>(
         deserializer: D,
     ) -> Result<SmallVec<u8, N>, D::Error> {
-        Vec::deserialize(deserializer).map(|bytes| SmallVec::from(bytes.as_slice()))
+        struct Bytes<const N: usize>;
+
+        impl<const N: usize> Visitor<'_> for Bytes<N> {
+            type Value = SmallVec<u8, N>;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("bytes")
+            }
+
+            fn visit_bytes<E>(self, bytes: &[u8]) -> Result<SmallVec<u8, N>, E> {
+                Ok(SmallVec::from(bytes))
+            }
+        }
+
+        deserializer.deserialize_bytes(Bytes)
     }
 }
 

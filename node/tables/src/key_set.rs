@@ -24,7 +24,7 @@ const PAGE_GROWTH_FACTOR: usize = 4;
 const MAX_PAGE_LEN: usize = 1_024;
 
 /// The smallest key after this one.
-fn successor(mut key: StoredKey) -> StoredKey {
+pub(super) fn successor(mut key: StoredKey) -> StoredKey {
     for byte in key.iter_mut().rev() {
         *byte = byte.wrapping_add(1);
         if *byte != 0 {

@@ -51,4 +51,4 @@ pub use map::Map;
 pub use part::{Part, PartName};
 pub use record_no::RecordNo;
 pub use storage::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, Storage, StoredKey};
-pub use table::{Key, Table};
+pub use table::{Key, Prefetch, Table};

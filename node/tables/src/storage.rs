@@ -17,6 +17,10 @@ pub type KeyChange = (StoredKey, bool);
 pub trait Storage: Send + Sync {
     /// The bytes of parts as they were last stored.
     fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>>;
+    /// Passes the bytes of parts to `visit`, each with the position of its name. Several threads may do that.
+    fn visit_parts(&self, names: &[PartName], visit: &(dyn Fn(usize, &[u8]) + Sync)) {
+        self.read_parts(names).iter().enumerate().for_each(|(position, bytes)| visit(position, bytes));
+    }
     /// The bytes of a part, if there is one with this name.
     fn find_part(&self, name: &[u8]) -> Option<Vec<u8>>;
     /// Like `find_part`, for several names.

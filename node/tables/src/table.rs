@@ -5,9 +5,13 @@
 //! ids. Then the table keeps only a *fence key* for each chunk, which is the chunk's last key, and uses
 //! binary search.
 
+mod cpu_prefetch;
+mod key_check;
 mod prefetch;
 #[cfg(test)]
 mod tests;
+
+pub use prefetch::Prefetch;
 
 use super::changes::ChangeHasher;
 use super::chunks::{CHUNK_LEN, Chunks, MAX_FETCHED_CHUNKS};
@@ -27,7 +31,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// The key of a record.
-pub trait Key: Copy + Ord + Hash + Serialize {
+pub trait Key: Copy + Ord + Hash + Serialize + Send + Sync {
     /// For keys that are log positions: encodes a key in bytes that have the same order. Such keys ascend in
     /// the order in which records are added, so the table needs no hash index.
     const LOG_POSITION: Option<fn(Self) -> [u8; 10]> = None;
@@ -153,6 +157,21 @@ impl<K, R> Table<K, R> {
         low
     }
 
+    /// The records from this row id on, in order.
+    pub fn records_from(&self, start: usize) -> impl Iterator<Item = &R> {
+        (start..self.len()).map(|row_id| &self.rows[row_id].record)
+    }
+
+    /// All records with their keys, in the order of their numbers.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &R)> {
+        (0..self.len()).map(|row_id| {
+            let row = &self.rows[row_id];
+            (&row.key, &row.record)
+        })
+    }
+}
+
+impl<K: Send + Sync, R: Send + Sync> Table<K, R> {
     /// Reads the records with these numbers in parallel, if they are not in memory.
     pub fn prefetch_numbers(&self, numbers: &[RecordNo<R>]) {
         self.rows.prefetch(numbers.iter().map(|number| number.row_id()));
@@ -171,19 +190,6 @@ impl<K, R> Table<K, R> {
         row_ids.map(|row_id| {
             let row = &self.rows[row_id];
             (RecordNo::new(row_id), &row.key, &row.record)
-        })
-    }
-
-    /// The records from this row id on, in order.
-    pub fn records_from(&self, start: usize) -> impl Iterator<Item = &R> {
-        (start..self.len()).map(|row_id| &self.rows[row_id].record)
-    }
-
-    /// All records with their keys, in the order of their numbers.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &R)> {
-        (0..self.len()).map(|row_id| {
-            let row = &self.rows[row_id];
-            (&row.key, &row.record)
         })
     }
 }
@@ -256,7 +262,7 @@ impl<K: Key, R> Table<K, R> {
 
     /// The storage, if a lookup may need it. None if the hash index covers all records, because a key that it
     /// lacks then does not exist.
-    fn storage_if_unindexed(&self) -> Option<(&dyn Storage, u8)> {
+    fn storage_if_unindexed(&self) -> Option<(&Arc<dyn Storage>, u8)> {
         if self.index.len() < self.len() { self.rows.storage() } else { None }
     }
 
@@ -265,61 +271,6 @@ impl<K: Key, R> Table<K, R> {
         let (storage, table) = self.storage_if_unindexed()?;
         let candidates = storage.keys_with_same_hash(&[hashed_key(table, key, 0)]);
         candidates[0].iter().map(row_id_of).find(|row_id| has_key(*row_id))
-    }
-
-    /// Prefetches the records with these keys from storage, in parallel, and adds them to the hash index.
-    ///
-    /// The returned numbers serve only for further prefetching: rarely, one is that of another record with
-    /// the same hash.
-    pub fn prefetch(&mut self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
-        if K::ASCENDS { self.prefetch_ascending(keys) } else { self.prefetch_hashed(keys) }
-    }
-
-    fn prefetch_ascending(&self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
-        if self.rows.is_fully_resident() {
-            return keys.map(|_| None).collect();
-        }
-        let keys: Vec<K> = keys.collect();
-        // The binary search in a chunk may look at any of its records.
-        self.rows.prefetch_and_keep(keys.iter().map(|key| (self.chunk_of(*key) + 1) * CHUNK_LEN - 1));
-        keys.into_iter().map(|key| self.find(key)).collect()
-    }
-
-    fn prefetch_hashed(&mut self, keys: impl Iterator<Item = K>) -> Vec<Option<RecordNo<R>>> {
-        // First, look in the hash index.
-        let mut found = Vec::new();
-        let mut absent = Vec::new();
-        for (position, key) in keys.enumerate() {
-            // An evicted record may still be in the index. Its key is not compared, because that would read
-            // it now.
-            let may_have_key = |row_id: usize| !self.rows.is_resident(row_id) || self.rows[row_id].key == key;
-            let row_id = self.index.find(key, may_have_key);
-            if row_id.is_none() {
-                absent.push((position, key));
-            }
-            found.push(row_id.map(RecordNo::new));
-        }
-        self.rows.prefetch_and_keep(found.iter().flatten().map(|number| number.row_id()));
-        if absent.is_empty() {
-            return found;
-        }
-
-        // Then look up the other keys in storage.
-        let Some((storage, table)) = self.storage_if_unindexed() else { return found };
-        let hashes: Vec<StoredKey> = absent.iter().map(|(_, key)| hashed_key(table, *key, 0)).collect();
-        let candidates = storage.keys_with_same_hash(&hashes);
-        self.rows.prefetch(candidates.iter().flatten().map(row_id_of));
-        for ((position, key), candidates) in absent.into_iter().zip(candidates) {
-            let has_key = |row_id: usize| self.rows[row_id].key == key;
-            let Some(row_id) = candidates.iter().map(row_id_of).find(|row_id| has_key(*row_id)) else {
-                continue;
-            };
-            if self.index.find(key, has_key).is_none() {
-                self.index.insert(key, row_id);
-            }
-            found[position] = Some(RecordNo::new(row_id));
-        }
-        found
     }
 
     /// True if some records are not in memory.
@@ -544,7 +495,7 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
 
 impl<K, R> Persistent for Table<K, R>
 where
-    K: Key + DeserializeOwned + Send + Sync + 'static,
+    K: Key + DeserializeOwned + 'static,
     R: Clone + Serialize + DeserializeOwned + Send + Sync + 'static,
 {
     /// Adds the changed records in the order of their first changes.

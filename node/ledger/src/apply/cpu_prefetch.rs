@@ -9,6 +9,7 @@ use super::profile::PrefetchStart;
 use crate::id::Area;
 use crate::rules::{Transaction, usage};
 use crate::state::{PersonNo, PrefetchVec, RelationNo, Scope, State, Use};
+use core::hint::black_box;
 
 /// Money that a donor will probably pay, or get back.
 struct Aid {
@@ -30,6 +31,8 @@ pub(super) fn prefetch_into_cache(state: &mut State, transactions: &[Transaction
     state.requests.prefetch(transactions.iter().map(|transaction| transaction.request));
     let institutions = state.institutions.probe(spends().filter_map(PrefetchStart::institution));
     let patients = state.persons.probe(spends().filter_map(PrefetchStart::beneficiary));
+    black_box(state.invoices.probe(spends().flat_map(PrefetchStart::invoice_keys)));
+    black_box(state.revisions.probe(spends().filter_map(PrefetchStart::bill)));
     let payments = state.payments.probe(reads().filter_map(PrefetchStart::payment));
     let quotas = state.relations.probe(reads().filter_map(PrefetchStart::relation));
     state.payments.set_lookup_hints(&payments);

@@ -9,7 +9,7 @@ use crate::command::Caller;
 use crate::id::Person;
 use crate::rules::{Transaction, prefetch_expired};
 use crate::stamp::Stamp;
-use crate::state::{PersonNo, PersonRecord, RelationNo, State};
+use crate::state::{PaymentNo, PersonNo, PersonRecord, Prefetch, RelationNo, State};
 use alloc::vec::Vec;
 
 const RELATIONS_PER_TRANSACTION: usize = 2;
@@ -23,47 +23,82 @@ pub fn is_on_disk(state: &State) -> bool {
         && payments.is_fully_resident())
 }
 
-/// Prefetches what ticks release, the institutions and beneficiaries of payments, then their relations, and
-/// then the donors.
-pub fn prefetch_from_disk(state: &mut State, now: Stamp, transactions: &[Transaction]) {
-    if !is_on_disk(state) {
+/// Prefetches what ticks release, the records that the transactions name, then the relations of those, and
+/// then their donors. Each record is looked up once.
+pub fn prefetch_from_disk(prefetch: &Prefetch<'_, State>, now: Stamp, transactions: &[Transaction]) {
+    if !prefetch.locked(|state| is_on_disk(state)) {
         return;
     }
 
-    let reads = transactions.iter().map(|transaction| transaction.profile().reads);
+    let reads: Vec<PrefetchStart<'_>> =
+        transactions.iter().map(|transaction| transaction.profile().reads).collect();
+    let reads = reads.iter().copied();
     if reads.clone().any(|reads| matches!(reads, PrefetchStart::Expired)) {
-        prefetch_expired(state, now);
+        prefetch.locked(|state| prefetch_expired(state, now));
     }
-    state.institutions.prefetch(reads.clone().filter_map(PrefetchStart::institution));
-
-    let bills = reads.filter(|reads| reads.beneficiary().is_some());
-    let persons = prefetch_persons(state, bills.clone().filter_map(PrefetchStart::beneficiary));
-    let aided = persons.into_iter().zip(bills).filter_map(|(person, reads)| {
-        Some(&state.persons[person?]).filter(|person| !own_account_covers(state, person, reads))
+    prefetch.by_keys(|state| &mut state.institutions, reads.clone().filter_map(PrefetchStart::institution));
+    prefetch.by_keys(|state| &mut state.invoices, reads.clone().flat_map(PrefetchStart::invoice_keys));
+    let callers = transactions.iter().filter_map(|transaction| match transaction.caller {
+        Caller::Person(person) => Some(person),
+        _ => None,
     });
-    let relations = aided.flat_map(|person| &person.donors);
-    let mut relations: Vec<RelationNo> =
-        relations.copied().take(RELATIONS_PER_TRANSACTION * transactions.len()).collect();
-    if state.persons.is_partly_evicted() || state.payments.is_partly_evicted() {
-        relations.extend(prefetch_other_transaction_types(state, transactions));
-    }
+    prefetch_persons(
+        prefetch,
+        &reads.clone().flat_map(PrefetchStart::persons).chain(callers).collect::<Vec<_>>(),
+    );
 
-    state.persons.fetch(state.relations.fetch(relations).into_iter().map(|relation| relation.donor));
+    let mut relations = prefetch_patients(prefetch, reads.clone());
+    relations.truncate(RELATIONS_PER_TRANSACTION * transactions.len());
+    let (of_payments, mut persons) = prefetch_payments(prefetch, reads.clone());
+    relations.extend(of_payments);
+    let applications = reads.clone().filter_map(PrefetchStart::application);
+    let applications = prefetch.by_keys(|state| &mut state.applications, applications);
+    let named = prefetch.by_keys(|state| &mut state.relations, reads.filter_map(PrefetchStart::relation));
+    relations.extend(named.into_iter().flatten());
+    relations.extend(prefetch.locked(|state| -> Vec<RelationNo> {
+        let applications = state.applications.fetch(applications.iter().flatten().copied());
+        applications.into_iter().map(|application| application.relation).collect()
+    }));
+
+    prefetch.by_numbers(|state| &mut state.relations, &relations);
+    persons.extend(prefetch.locked(|state| -> Vec<PersonNo> {
+        let relations = state.relations.fetch(relations.iter().copied());
+        relations.into_iter().flat_map(|relation| [relation.donor, relation.beneficiary]).collect()
+    }));
+    prefetch.by_numbers(|state| &mut state.persons, &persons);
 }
 
 /// Prefetches persons by their first ids, or else by their aliases.
-fn prefetch_persons(state: &mut State, ids: impl Iterator<Item = Person> + Clone) -> Vec<Option<PersonNo>> {
-    let mut found = state.persons.prefetch(ids.clone());
-    if !state.aliases.is_empty() {
-        let misses: Vec<(usize, Person)> =
-            ids.enumerate().filter(|(index, _)| found[*index].is_none()).collect();
-        let aliases = state.aliases.prefetch(misses.iter().map(|(_, id)| *id));
-        for ((index, _), alias) in misses.into_iter().zip(aliases) {
-            found[index] = alias.map(|alias| state.aliases[alias].person);
-        }
+fn prefetch_persons(prefetch: &Prefetch<'_, State>, ids: &[Person]) -> Vec<Option<PersonNo>> {
+    let mut found = prefetch.by_keys(|state| &mut state.persons, ids.iter().copied());
+    let misses: Vec<usize> = (0..found.len()).filter(|position| found[*position].is_none()).collect();
+    let aliases = prefetch.by_keys(|state| &mut state.aliases, misses.iter().map(|position| ids[*position]));
+    if aliases.iter().any(Option::is_some) {
+        prefetch.locked(|state| {
+            for (position, alias) in misses.iter().zip(&aliases) {
+                found[*position] = alias.map(|alias| state.aliases[alias].person);
+            }
+        });
+        prefetch.by_numbers(|state| &mut state.persons, &found.iter().flatten().copied().collect::<Vec<_>>());
     }
-    state.persons.fetch(found.iter().flatten().copied());
     found
+}
+
+/// Prefetches the persons for whom donors may pay. Returns the relations that will probably be asked.
+fn prefetch_patients<'a>(
+    prefetch: &Prefetch<'_, State>,
+    reads: impl Iterator<Item = PrefetchStart<'a>>,
+) -> Vec<RelationNo> {
+    let (ids, bills): (Vec<_>, Vec<_>) =
+        reads.filter_map(|reads| Some((reads.beneficiary()?, reads))).unzip();
+    let found = prefetch_persons(prefetch, &ids).into_iter().zip(bills);
+    let (patients, bills): (Vec<_>, Vec<_>) =
+        found.filter_map(|(person, bill)| Some((person?, bill))).unzip();
+    prefetch.locked(|state| {
+        let patients = state.persons.fetch(patients.iter().copied()).into_iter().zip(&bills);
+        let aided = patients.filter(|(patient, bill)| !own_account_covers(state, patient, **bill));
+        aided.flat_map(|(patient, _)| &patient.donors).copied().collect()
+    })
 }
 
 /// True if the own account will probably pay everything, so that no rule looks at the donors.
@@ -73,31 +108,27 @@ pub(super) fn own_account_covers(state: &State, person: &PersonRecord, reads: Pr
     own_pays_first && person.account.is_some_and(|account| account.available >= spend.amount)
 }
 
-/// Prefetches invoices, revisions and the records of other frequent transaction types. Returns the relations
-/// that these transactions will read.
-fn prefetch_other_transaction_types(state: &mut State, transactions: &[Transaction]) -> Vec<RelationNo> {
-    let reads = transactions.iter().map(|transaction| transaction.profile().reads);
-    state.invoices.prefetch(reads.clone().flat_map(PrefetchStart::invoice_keys));
-    prefetch_persons(
-        state,
-        transactions.iter().filter_map(|transaction| {
-            match (transaction.profile().reads, transaction.caller) {
-                (PrefetchStart::Person(person), _) | (_, Caller::Person(person)) => Some(person),
-                _ => None,
-            }
-        }),
-    );
-    let revisions = state.revisions.prefetch(reads.clone().filter_map(PrefetchStart::bill));
-    let named = state.payments.prefetch(reads.clone().filter_map(PrefetchStart::payment));
-    let relations = state.relations.prefetch(reads.filter_map(PrefetchStart::relation));
-
-    let mut relations: Vec<RelationNo> = relations.into_iter().flatten().collect();
-    let revised = revisions.into_iter().flatten().map(|revision| state.revisions[revision].payment);
-    let payments = state.payments.fetch(revised.chain(named).flatten()).into_iter();
-    let of_relations = relations.iter().map(|relation| state.relations[*relation].beneficiary);
-    let beneficiaries: Vec<PersonNo> =
-        payments.clone().map(|paid| paid.beneficiary).chain(of_relations).collect();
-    state.persons.fetch(beneficiaries);
-    relations.extend(payments.flat_map(|paid| &paid.legs).map(|leg| leg.relation));
-    relations
+/// Prefetches the payments that are refunded or revised. Returns their relations and their beneficiaries.
+fn prefetch_payments<'a>(
+    prefetch: &Prefetch<'_, State>,
+    reads: impl Iterator<Item = PrefetchStart<'a>> + Clone,
+) -> (Vec<RelationNo>, Vec<PersonNo>) {
+    let revisions =
+        prefetch.by_keys(|state| &mut state.revisions, reads.clone().filter_map(PrefetchStart::bill));
+    let named = prefetch.by_keys(|state| &mut state.payments, reads.filter_map(PrefetchStart::payment));
+    let payments: Vec<PaymentNo> = prefetch.locked(|state| {
+        let revisions = state.revisions.fetch(revisions.iter().flatten().copied());
+        revisions
+            .into_iter()
+            .map(|revision| revision.payment)
+            .chain(named.iter().copied())
+            .flatten()
+            .collect()
+    });
+    prefetch.by_numbers(|state| &mut state.payments, &payments);
+    prefetch.locked(|state| {
+        let payments = state.payments.fetch(payments.iter().copied());
+        let relations = payments.iter().flat_map(|paid| &paid.legs).map(|leg| leg.relation).collect();
+        (relations, payments.iter().map(|paid| paid.beneficiary).collect())
+    })
 }

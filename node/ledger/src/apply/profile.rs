@@ -2,7 +2,7 @@
 //! tells the node what to send first and what to prefetch.
 
 use crate::command::{Caller, Spend};
-use crate::id::{Institution, PaymentId, Person, Reference, RelationId};
+use crate::id::{ApplicationId, Institution, PaymentId, Person, Reference, RelationId};
 use crate::rules::{self, Call, ReviseBill, Transaction};
 use crate::state::Issuer;
 
@@ -28,7 +28,10 @@ pub(super) enum PrefetchStart<'a> {
     Premium(Person),
     Payment(PaymentId),
     Relation(RelationId),
+    Application(ApplicationId),
     Person(Person),
+    /// A donor and a beneficiary.
+    Pair(Person, Person),
     /// Whatever has expired.
     Expired,
     /// Only a dry run can tell.
@@ -56,10 +59,12 @@ impl Transaction {
             CreditAccount(credit) => frequent(other(PrefetchStart::Person(credit.person))),
             BookCredit(credit) => frequent(other(PrefetchStart::Person(credit.person))),
             DebitAccount(debit) => other(PrefetchStart::Person(debit.person)),
-            EnrolPerson(enrolment) => other(PrefetchStart::Person(enrolment.person)),
+            EnrolPerson(enrolment) => frequent(other(PrefetchStart::Person(enrolment.person))),
+            ImportRelation(import) => frequent(other(PrefetchStart::Pair(import.donor, import.beneficiary))),
             ReplaceId(change) => other(PrefetchStart::Person(change.person)),
             FreeId(change) => other(PrefetchStart::Person(change.id)),
-            SetQuota(quota) => other(PrefetchStart::Relation(quota.relation)),
+            SetQuota(quota) => frequent(other(PrefetchStart::Relation(quota.relation))),
+            FundApplication(funding) => frequent(other(PrefetchStart::Application(funding.application))),
             AcceptRelation(accepted) => other(PrefetchStart::Relation(accepted.relation)),
             Tick(_) => other(PrefetchStart::Expired),
             AbandonTransfer(_)
@@ -80,12 +85,10 @@ impl Transaction {
             | DeclineRelation(_)
             | DisputeClearing(_)
             | FailTransfer(_)
-            | FundApplication(_)
             | FundPrepayment(_)
             | FundQuota(_)
             | Genesis(_)
             | ImportQuota(_)
-            | ImportRelation(_)
             | LiftSuspension(_)
             | MergeArea(_)
             | MoveInstitution(_)
@@ -169,6 +172,20 @@ impl PrefetchStart<'_> {
     pub(super) fn bill(self) -> Option<(Issuer, Reference)> {
         let PrefetchStart::Revision(revision, caller) = self else { return None };
         Some((revision.issuer(&caller)?, revision.bill))
+    }
+
+    /// The persons whom a transaction names that pays nobody.
+    pub(super) fn persons(self) -> impl Iterator<Item = Person> {
+        let persons = match self {
+            PrefetchStart::Person(person) => [Some(person), None],
+            PrefetchStart::Pair(donor, beneficiary) => [Some(donor), Some(beneficiary)],
+            _ => [None, None],
+        };
+        persons.into_iter().flatten()
+    }
+
+    pub(super) fn application(self) -> Option<ApplicationId> {
+        if let PrefetchStart::Application(application) = self { Some(application) } else { None }
     }
 
     pub(super) fn payment(self) -> Option<PaymentId> {

@@ -116,7 +116,11 @@ impl Replica {
                 }
             }
         }
-        disk.interrupts(at.index as usize % 3, || prefetch_from_disk(state, at.stamp, transactions));
+        disk.interrupts(at.index as usize % 3, || {
+            ledger::state::Prefetch::exclusive(state, |prefetch| {
+                prefetch_from_disk(prefetch, at.stamp, transactions)
+            })
+        });
     }
 
     /// The stored parts.

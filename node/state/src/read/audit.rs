@@ -4,7 +4,8 @@
 use crate::poison::catch_panic;
 use crate::read::sheet::SpillingWorksheet;
 use crate::recovery::load;
-use crate::store::parts::TRAILER_NAME;
+use crate::store::parallel::run_jobs;
+use crate::store::parts::{PartLocation, Parts, TRAILER_NAME};
 use crate::store::reader::CheckpointReader;
 use crate::{Applied, State, StateSettings};
 use host::fault::Fault;
@@ -27,9 +28,20 @@ pub struct DiskCheck {
     pub different: u64,
 }
 
-/// A short hash of the content of a part.
-fn content_hash(name: &[u8], bytes: &[u8]) -> u64 {
-    xxh3_64(&Digest::of(name, bytes).bytes())
+/// The number of parts that are read back together, by several threads.
+const PARTS_PER_STEP: usize = 512;
+
+/// A short hash of the digest of a part.
+fn content_hash(digest: Digest) -> u64 {
+    xxh3_64(&digest.bytes())
+}
+
+/// Reads parts, which verifies them against their digests.
+fn verify_parts(parts: &Parts, located: &[(Vec<u8>, PartLocation)], threads: usize) -> Result<(), Fault> {
+    run_jobs(located.len(), threads, |position| {
+        let (name, location) = &located[position];
+        parts.read(name, *location).map(drop)
+    })
 }
 
 impl State {
@@ -46,11 +58,12 @@ impl State {
         // Maps the name of each resident part to its content. Both are hashed to save memory.
         let mut in_memory = HashMap::new();
         let mut inspect = |name: &[u8], bytes: &[u8]| {
-            in_memory.insert(xxh3_64(name), content_hash(name, bytes));
+            in_memory.insert(xxh3_64(name), content_hash(Digest::of(name, bytes)));
             Ok(())
         };
         let applied = inner.checkpoint(&mut writing, Some(&mut inspect))?;
-        let disk = Arc::new(CheckpointReader::pinned(writing.store.clone(), inner.poison.clone()));
+        let disk =
+            Arc::new(CheckpointReader::pinned(writing.store.clone(), inner.poison.clone(), &inner.settings));
         drop(writing);
         // Read every part back, and compare it.
         inner.poison.run("read state", &inner.dir, || {
@@ -58,8 +71,14 @@ impl State {
             let mut same = 0;
             let mut different = 0;
             let mut is_cancelled = false;
+            let mut unread = Vec::new();
+            let threads = inner.settings.scan_threads;
             let scanned = parts.scan_while(&[], TRAILER_NAME, &mut |name, row| {
-                let on_disk = content_hash(name, &parts.read(name, row.location)?);
+                unread.push((name.to_vec(), row.location));
+                if unread.len() == PARTS_PER_STEP {
+                    verify_parts(&parts, &std::mem::take(&mut unread), threads)?;
+                }
+                let on_disk = content_hash(row.location.digest);
                 match in_memory.remove(&xxh3_64(name)) {
                     Some(resident) if resident != on_disk => different += 1,
                     _ => same += 1,
@@ -67,7 +86,7 @@ impl State {
                 is_cancelled = !should_continue(1);
                 Ok(if is_cancelled { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
             });
-            disk.store.mark_on_corruption(scanned)?;
+            disk.store.mark_on_corruption(scanned.and_then(|()| verify_parts(&parts, &unread, threads)))?;
             if is_cancelled {
                 return Ok(None);
             }

@@ -38,7 +38,8 @@ impl State {
             return Err(Fault::Stopped { reason: "the state has been closed".into() });
         }
         let applied = inner.checkpoint(&mut writing, None)?;
-        let disk = Arc::new(CheckpointReader::pinned(writing.store.clone(), inner.poison.clone()));
+        let disk =
+            Arc::new(CheckpointReader::pinned(writing.store.clone(), inner.poison.clone(), &inner.settings));
         drop(writing);
 
         // Only the tails of the tables are loaded now.

@@ -9,6 +9,7 @@ use crate::poison::Poison;
 use crate::store::Store;
 use crate::store::keys::sort;
 use crate::store::manifest::Manifest;
+use crate::store::parallel::{cores, run_jobs};
 use crate::store::parts::TRAILER_NAME;
 use crate::store::reader::CheckpointReader;
 use crate::{StateSettings, files};
@@ -16,7 +17,6 @@ use host::fault::Fault;
 use ledger::state::{KeyChange, PartName};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The number of parts whose keys are sorted in memory. They have half a million records.
 const PARTS_PER_SLICE: usize = if cfg!(test) { 4 } else { 8_192 };
@@ -123,33 +123,16 @@ fn write_runs(
     write: impl Fn(usize, &Path) -> Result<(), Fault> + Sync,
 ) -> Result<Vec<PathBuf>, Fault> {
     let paths: Vec<PathBuf> = (0..count).map(|number| folder.join(format!("{number}-of-{count}"))).collect();
-    let next = AtomicUsize::new(0);
-    let work = || {
-        loop {
-            let number = next.fetch_add(1, Ordering::Relaxed);
-            let Some(path) = paths.get(number) else { return Ok(()) };
-            if sort::verify(path, &settings.steps).is_err() {
-                let written = files::remove(path).and_then(|()| write(number, path));
-                written.inspect_err(|_| next.store(count, Ordering::Relaxed))?;
-                settings.steps.at("keys sorted");
-            }
+    let threads =
+        cores().min(MAX_THREADS).min(settings.memory_bytes.unwrap_or(usize::MAX) / THREAD_MEMORY_BYTES);
+    run_jobs(count, threads, |number| {
+        let path = &paths[number];
+        if sort::verify(path, &settings.steps).is_err() {
+            files::remove(path)?;
+            write(number, path)?;
+            settings.steps.at("keys sorted");
         }
-    };
-    std::thread::scope(|scope| {
-        let helpers: Vec<_> = (1..threads(settings).min(count)).map(|_| scope.spawn(work)).collect();
-        let own: Result<(), Fault> = work();
-        let joined = helpers
-            .into_iter()
-            .map(|helper| helper.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
-        joined.fold(own, Result::and)
+        Ok(())
     })?;
     Ok(paths)
-}
-
-fn threads(settings: &StateSettings) -> usize {
-    if host::is_simulated() {
-        return 1;
-    }
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    cores.min(MAX_THREADS).min(settings.memory_bytes.unwrap_or(usize::MAX) / THREAD_MEMORY_BYTES)
 }

@@ -32,7 +32,7 @@ use crate::store::blocks::BlockAccess;
 use crate::store::manifest::Manifest;
 use host::fault::Fault;
 use ledger::codec;
-use ledger::state::{HASH_PREFIX_LEN, KeyChange, StoredKey};
+use ledger::state::{HASH_PREFIX_LEN, HASHED_SET_BIT, KeyChange, StoredKey};
 use parking_lot::{Mutex, RwLock};
 use run::{Cursor, MAX_KEY, MIN_KEY, Run, RunWriter, key_as_integers};
 use std::path::{Path, PathBuf};
@@ -403,7 +403,10 @@ impl Runs {
         while keys.len() < limit
             && let Some((key, is_added)) = changes.next_change()?
         {
-            if is_added {
+            // An audit reads the hashed keys in order, to show that a lookup would find each of them.
+            let is_hidden =
+                key[0] & HASHED_SET_BIT != 0 && !overlapping.iter().any(|run| run.may_contain(&key));
+            if is_added && !is_hidden {
                 keys.push(key);
             }
         }

@@ -1,9 +1,13 @@
-//! A thread pool that runs disk reads in parallel while the caller waits.
+//! Spreads work over threads while the caller waits: disk reads over a large pool, and computing over the
+//! cores.
 
 use host::Worker;
+use host::fault::Fault;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::channel;
+use std::time::{Duration, Instant};
 
 /// The number of jobs that may wait for each thread.
 const QUEUE_CAPACITY: usize = 64;
@@ -11,6 +15,8 @@ const QUEUE_CAPACITY: usize = 64;
 const THREADS: usize = 32;
 /// Fewer reads are not worth waking other threads.
 const MIN_PARALLEL_READS: usize = 4;
+/// A read that takes longer has waited for the disk. A quicker one costs less than waking a thread for it.
+const QUICK_READ: Duration = Duration::from_micros(100);
 
 type Job = Box<dyn FnOnce() + Send>;
 
@@ -23,14 +29,31 @@ static WORKERS: LazyLock<Vec<Worker<Job>>> = LazyLock::new(|| {
 });
 
 /// Reads all items, and returns the results in their order. A panic reaches the caller.
+///
+/// This thread reads by itself as long as the page cache has the bytes.
 pub(crate) fn read_in_parallel<A: Clone + Send + 'static, B: Send + 'static>(
     items: &[A],
     read: impl Fn(&A) -> B + Clone + Send + 'static,
 ) -> Vec<B> {
-    if items.len() < MIN_PARALLEL_READS || host::is_simulated() || WORKERS.is_empty() {
-        return items.iter().map(read).collect();
+    let mut found = Vec::with_capacity(items.len());
+    let mut started = Instant::now();
+    for item in items {
+        found.push(read(item));
+        let rest = &items[found.len()..];
+        let ended = Instant::now();
+        let has_waited = ended - std::mem::replace(&mut started, ended) > QUICK_READ;
+        if has_waited && rest.len() >= MIN_PARALLEL_READS && !host::is_simulated() && !WORKERS.is_empty() {
+            found.extend(read_in_pool(rest, read));
+            break;
+        }
     }
+    found
+}
 
+fn read_in_pool<A: Clone + Send + 'static, B: Send + 'static>(
+    items: &[A],
+    read: impl Fn(&A) -> B + Clone + Send + 'static,
+) -> Vec<B> {
     let (sender, results) = channel();
     let shares = items.chunks(items.len().div_ceil(WORKERS.len()));
     for ((position, share), worker) in shares.enumerate().zip(WORKERS.iter()) {
@@ -49,4 +72,32 @@ pub(crate) fn read_in_parallel<A: Clone + Send + 'static, B: Send + 'static>(
     let mut done: Vec<_> = results.into_iter().collect();
     done.sort_by_key(|(position, _)| *position);
     done.into_iter().flat_map(|(_, found)| found.unwrap_or_else(|panic| resume_unwind(panic))).collect()
+}
+
+/// The number of threads that can compute at a time.
+pub(crate) fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
+/// Runs the jobs with the numbers below `count` on up to this many threads, of which the caller's is one. No
+/// job begins after a fault. A panic reaches the caller.
+pub(crate) fn run_jobs(
+    count: usize,
+    threads: usize,
+    job: impl Fn(usize) -> Result<(), Fault> + Sync,
+) -> Result<(), Fault> {
+    let next = AtomicUsize::new(0);
+    let work = || {
+        let mut numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed))
+            .take_while(|number| *number < count);
+        numbers.try_for_each(&job).inspect_err(|_| next.store(count, Ordering::Relaxed))
+    };
+    let threads = if host::is_simulated() { 1 } else { threads };
+    std::thread::scope(|scope| {
+        let helpers: Vec<_> = (1..threads.min(count)).map(|_| scope.spawn(work)).collect();
+        let own = work();
+        let joined =
+            helpers.into_iter().map(|helper| helper.join().unwrap_or_else(|panic| resume_unwind(panic)));
+        joined.fold(own, Result::and)
+    })
 }

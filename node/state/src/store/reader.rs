@@ -8,12 +8,15 @@ use crate::store::Store;
 use crate::store::block_id::BlockKind;
 use crate::store::blocks::{BlockAccess, BlockCache};
 use crate::store::keys::Runs;
-use crate::store::parallel::read_in_parallel;
+use crate::store::parallel::{read_in_parallel, run_jobs};
 use crate::store::parts::Parts;
 use host::fault::Fault;
 use ledger::state::{PartName, Storage, StoredKey};
 use std::panic::resume_unwind;
 use std::sync::Arc;
+
+/// The number of parts that a thread of a scan reads and decodes at a time.
+const PARTS_PER_JOB: usize = 8;
 
 /// The [`Storage`] of a ledger. It reads the records that are not resident, and keys.
 pub(crate) struct CheckpointReader {
@@ -30,6 +33,8 @@ pub(crate) struct CheckpointReader {
 struct PinnedCheckpoint {
     parts: Arc<Parts>,
     runs: Runs,
+    /// The number of threads that decode the parts of a scan.
+    threads: usize,
 }
 
 impl CheckpointReader {
@@ -44,8 +49,16 @@ impl CheckpointReader {
     }
 
     /// Creates a reader that is pinned to the current checkpoint. No checkpoint may be in progress.
-    pub(crate) fn pinned(store: Arc<Store>, poison: Arc<Poison>) -> CheckpointReader {
-        let pinned = PinnedCheckpoint { parts: store.parts(), runs: store.keys.runs() };
+    pub(crate) fn pinned(
+        store: Arc<Store>,
+        poison: Arc<Poison>,
+        settings: &StateSettings,
+    ) -> CheckpointReader {
+        let pinned = PinnedCheckpoint {
+            parts: store.parts(),
+            runs: store.keys.runs(),
+            threads: settings.scan_threads,
+        };
         CheckpointReader { store, poison, pinned: Some(pinned), cache: None }
     }
 
@@ -100,7 +113,7 @@ impl CheckpointReader {
         let (on_miss, held) = if self.cache.is_some() { OnMiss::current() } else { (OnMiss::Wait, None) };
         let in_memory = BlockAccess { cache: self.cache.clone(), held, on_miss: OnMiss::Unwind };
         // Errors can be ignored here, because a real fault recurs when the request is read from disk.
-        let look_up = |request| self.cache.as_ref().and_then(|_| read(request, &in_memory).ok());
+        let look_up = |request| if on_miss == OnMiss::Wait { None } else { read(request, &in_memory).ok() };
         let found: Vec<Option<B>> = requests.iter().map(look_up).collect();
         let missing = requests.iter().zip(&found).filter(|(_, found)| found.is_none());
         let missing: Vec<A> = missing.map(|(request, _)| request.clone()).collect();
@@ -149,6 +162,19 @@ impl Storage for CheckpointReader {
         self.read_from_parts(names, |parts, name, blocks| {
             parts.find_cached(name, BlockKind::Chunk, blocks)?.ok_or_else(|| parts.missing_part_fault(name))
         })
+    }
+
+    fn visit_parts(&self, names: &[PartName], visit: &(dyn Fn(usize, &[u8]) + Sync)) {
+        // A query must find all its misses at once, and on its own thread.
+        let threads = self.pinned.as_ref().map_or(1, |pinned| pinned.threads);
+        let per_job =
+            if threads > 1 { PARTS_PER_JOB.max(names.len() / (4 * threads)) } else { names.len().max(1) };
+        let jobs: Vec<&[PartName]> = names.chunks(per_job).collect();
+        self.unwrap_or_unwind(run_jobs(jobs.len(), threads, |job| {
+            let parts = self.read_parts(jobs[job]);
+            parts.iter().zip(job * per_job..).for_each(|(bytes, position)| visit(position, bytes));
+            Ok(())
+        }));
     }
 
     fn find_part(&self, name: &[u8]) -> Option<Vec<u8>> {

@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 
 /// Reads chunks of a table from storage.
 pub(super) struct ChunkReader<T> {
-    storage: Arc<dyn Storage>,
+    pub(super) storage: Arc<dyn Storage>,
     table: u8,
     /// Decodes at least this number of records.
     decode: fn(&[u8], usize) -> Result<Vec<T>, DecodeError>,
@@ -36,11 +36,11 @@ impl<T> fmt::Debug for ChunkReader<T> {
 }
 
 impl<T> ChunkReader<T> {
-    fn name(&self, number: usize) -> PartName {
+    pub(super) fn name(&self, number: usize) -> PartName {
         Part::chunk_name(self.table, number)
     }
 
-    fn decode_stored(&self, bytes: &[u8], count: usize) -> Vec<T> {
+    pub(super) fn decode_stored(&self, bytes: &[u8], count: usize) -> Vec<T> {
         (self.decode)(bytes, count).expect("storage returns the bytes that were encoded")
     }
 
@@ -50,10 +50,19 @@ impl<T> ChunkReader<T> {
     }
 }
 
+/// The offsets of a set of records, in order.
+pub(super) fn offsets(mut records: RecordMask) -> impl ExactSizeIterator<Item = usize> {
+    (0..records.count_ones()).map(move |_| {
+        let offset = records.trailing_zeros() as usize;
+        records &= records - 1;
+        offset
+    })
+}
+
 impl<T> Chunks<T> {
     /// The storage, if records may be evicted, and the number of the table there.
-    pub(crate) fn storage(&self) -> Option<(&dyn Storage, u8)> {
-        self.storage.as_ref().map(|reader| (&*reader.storage, reader.table))
+    pub(crate) fn storage(&self) -> Option<(&Arc<dyn Storage>, u8)> {
+        self.storage.as_ref().map(|reader| (&reader.storage, reader.table))
     }
 
     /// True if a record is in memory.
@@ -97,14 +106,25 @@ impl<T> Chunks<T> {
         fetched.first_records.get(offset).unwrap_or_else(|| &fetched.all_records.get_or_init(read)[offset])
     }
 
+    /// The number of chunks that were fetched since the last [`Chunks::trim_fetched`].
+    pub fn fetched_chunk_count(&self) -> usize {
+        self.fetched.len()
+    }
+
+    /// Sets whether the unused records of a fetched chunk stay resident, too.
+    pub fn keep_whole_chunks(&mut self, enabled: bool) {
+        self.keeps_whole_chunks = enabled;
+    }
+}
+
+impl<T: Send + Sync> Chunks<T> {
     /// Fetches, in parallel, the chunks that contain non-resident records among `row_ids`.
     pub fn prefetch(&self, row_ids: impl Iterator<Item = usize>) {
-        let Some(reader) = &self.storage else { return };
-        if self.is_fully_resident() {
-            return;
-        }
-        let is_absent =
-            |row_id: &usize| !self.is_resident(*row_id) && self.fetched_chunk(row_id / CHUNK_LEN).is_none();
+        let Some(reader) = self.storage.as_ref().filter(|_| !self.is_fully_resident()) else { return };
+        let is_absent = |row_id: &usize| {
+            let decoded = || self.fetched_chunk(row_id / CHUNK_LEN).map_or(0, FetchedChunk::decoded_mask);
+            !self.is_resident(*row_id) && decoded() & 1 << (row_id % CHUNK_LEN) == 0
+        };
         // Of each chunk, only the last row id is kept.
         let mut absent: Vec<usize> = row_ids.filter(is_absent).collect();
         if absent.is_empty() {
@@ -113,10 +133,14 @@ impl<T> Chunks<T> {
         absent.sort_unstable_by_key(|row_id| (row_id / CHUNK_LEN, core::cmp::Reverse(*row_id)));
         absent.dedup_by_key(|row_id| *row_id / CHUNK_LEN);
         let names: Vec<PartName> = absent.iter().map(|row_id| reader.name(row_id / CHUNK_LEN)).collect();
-        for (row_id, bytes) in absent.into_iter().zip(reader.storage.read_parts(&names)) {
+        reader.storage.visit_parts(&names, &|position, bytes| {
+            let row_id = absent[position];
             let count = if self.keeps_whole_chunks { CHUNK_LEN } else { row_id % CHUNK_LEN + 1 };
-            self.fetch_with(row_id / CHUNK_LEN, |reader| reader.decode_stored(&bytes, count));
-        }
+            let fetched = self.fetch_with(row_id / CHUNK_LEN, |reader| reader.decode_stored(bytes, count));
+            if fetched.first_records.len() <= row_id % CHUNK_LEN {
+                fetched.all_records.get_or_init(|| Box::new(reader.decode_stored(bytes, CHUNK_LEN)));
+            }
+        });
     }
 
     /// Like [`Chunks::prefetch`], but the records count as used, and so stay in memory when their chunks are
@@ -132,16 +156,6 @@ impl<T> Chunks<T> {
             let _ = &self[row_id];
         }
     }
-
-    /// The number of chunks that were fetched since the last [`Chunks::trim_fetched`].
-    pub fn fetched_chunk_count(&self) -> usize {
-        self.fetched.len()
-    }
-
-    /// Sets whether the unused records of a fetched chunk stay resident, too.
-    pub fn keep_whole_chunks(&mut self, enabled: bool) {
-        self.keeps_whole_chunks = enabled;
-    }
 }
 
 impl<T: Clone> Chunks<T> {
@@ -151,20 +165,30 @@ impl<T: Clone> Chunks<T> {
         if wanted == resident {
             return;
         }
-        // Each call takes the record of the lowest remaining bit, from memory or else from storage.
-        let mut remaining = wanted;
-        let record = |_| {
-            let offset = remaining.trailing_zeros() as usize;
-            remaining &= remaining - 1;
-            let cached = self.chunk(number).and_then(|chunk| chunk.get(offset));
-            cached.unwrap_or_else(|| self.stored_record(number, offset)).clone()
+        let absent = offsets(wanted & !resident).map(|offset| self.stored_record(number, offset).clone());
+        let absent: Vec<T> = absent.collect();
+        self.replace_resident(number, wanted, absent.into_iter());
+    }
+
+    /// Like [`Chunks::set_resident`], but reads nothing. `absent` has the wanted records that are not
+    /// resident, in order.
+    pub(super) fn replace_resident(
+        &mut self,
+        number: usize,
+        wanted: RecordMask,
+        mut absent: impl Iterator<Item = T>,
+    ) {
+        let chunk = self.chunk_mut(number);
+        let resident = core::mem::replace(&mut chunk.resident, wanted);
+        let old = offsets(resident).zip(chunk.records.take().into_vec());
+        let mut kept = old.filter(|(offset, _)| wanted & 1 << offset != 0).map(|(_, record)| record);
+        let record = |offset: usize| {
+            let record = if resident & 1 << offset == 0 { absent.next() } else { kept.next() };
+            record.expect("a record is in memory or was read")
         };
-        let records = Records::Owned((0..wanted.count_ones()).map(record).collect());
+        chunk.records = Records::Owned(offsets(wanted).map(record).collect());
         self.resident_records =
             self.resident_records + wanted.count_ones() as usize - resident.count_ones() as usize;
-        let chunk = self.chunk_mut(number);
-        chunk.records = records;
-        chunk.resident = wanted;
     }
 
     /// Makes the records in `extra` resident, along with the chunk's fetched records that readers have used.

@@ -78,6 +78,7 @@ impl<T: Clone + Serialize + Send + Sync + 'static> Chunks<T> {
             }
         }
         self.image_cursor = 0;
+        self.images_begun += 1;
 
         // The tail cannot be shared, so it is encoded at once.
         let full_chunks = self.full_chunks;

@@ -43,10 +43,18 @@ impl<T> Records<T> {
 }
 
 impl<T: Clone> Records<T> {
+    /// Takes the records out. They are copied if they are still shared.
+    pub(super) fn take(&mut self) -> Box<[T]> {
+        match core::mem::take(self) {
+            Records::Owned(records) => records,
+            Records::Shared(records) => Arc::unwrap_or_clone(records),
+        }
+    }
+
     /// Mutable access to the records. They are copied first if they are still shared.
     pub(super) fn make_mut(&mut self) -> &mut [T] {
-        if let Records::Shared(shared) = self {
-            *self = Records::Owned(core::mem::take(Arc::make_mut(shared)));
+        if let Records::Shared(_) = self {
+            *self = Records::Owned(self.take());
         }
         let Records::Owned(records) = self else { unreachable!("they were just taken over") };
         records

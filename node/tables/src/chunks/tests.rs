@@ -1,5 +1,7 @@
 //! Chunks against a plain list, with images, evictions and truncations in between.
 
+extern crate std;
+
 use super::*;
 use crate::codec;
 use crate::{EVICTION_STEPS, PartName, Storage, StoredKey};
@@ -118,6 +120,70 @@ fn records_that_leave_memory_come_back_as_they_were() {
         chunks.len()
     );
     assert!(chunks.iter().eq(&model));
+}
+
+#[test]
+fn a_read_brings_back_no_record_that_has_changed_meanwhile() {
+    let store = |chunks: &mut Chunks<u32>, disk: &SharedDisk| {
+        let mut parts = Vec::new();
+        chunks.begin_image(9, false);
+        chunks.take_image(9, usize::MAX, &mut parts);
+        for part in parts {
+            let mut bytes = Vec::new();
+            part.write(&mut bytes);
+            disk.0.lock().unwrap().insert(part.name().to_vec(), bytes);
+        }
+        // The first visit only notes that a record is unused.
+        (0..2).for_each(|_| chunks.evict());
+    };
+    let disk = Arc::new(SharedDisk::default());
+    let mut chunks = Chunks::default();
+    chunks.attach_storage(disk.clone(), 9);
+    (0..CHUNK_LEN as u32).for_each(|record| chunks.push(record));
+    store(&mut chunks, &disk);
+
+    for is_stored_meanwhile in [false, true] {
+        let mut read = chunks.plan_read([3, 7].into_iter()).expect("they are evicted");
+        read.run();
+        chunks.begin_entry();
+        chunks.mark_changed(7);
+        *chunks.record_mut(7) += 100;
+        let changed = chunks[7];
+        if is_stored_meanwhile {
+            store(&mut chunks, &disk);
+        }
+        assert_eq!(chunks.finish_read(&mut read), !is_stored_meanwhile);
+        assert_eq!(chunks.is_resident(3), !is_stored_meanwhile);
+        assert_eq!((chunks[3], chunks[7]), (3, changed));
+        store(&mut chunks, &disk);
+        (0..2).for_each(|_| chunks.evict());
+    }
+}
+
+/// A storage that gets new checkpoints.
+#[derive(Default)]
+struct SharedDisk(std::sync::Mutex<BTreeMap<Vec<u8>, Vec<u8>>>);
+
+impl Storage for SharedDisk {
+    fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>> {
+        self.0.lock().unwrap().read_parts(names)
+    }
+
+    fn find_part(&self, _name: &[u8]) -> Option<Vec<u8>> {
+        unreachable!("chunks are only read")
+    }
+
+    fn part_names(&self, _from: &[u8], _until: &[u8], _limit: usize) -> Vec<Vec<u8>> {
+        unreachable!("chunks are only read")
+    }
+
+    fn key_range(&self, _from: &StoredKey, _until: &StoredKey, _limit: usize) -> Vec<StoredKey> {
+        unreachable!("chunks have no keys")
+    }
+
+    fn keys_with_same_hash(&self, _keys: &[StoredKey]) -> Vec<Vec<StoredKey>> {
+        unreachable!("chunks have no keys")
+    }
 }
 
 #[test]

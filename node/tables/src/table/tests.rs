@@ -79,7 +79,8 @@ fn a_record_that_has_left_memory_but_not_the_index_is_not_added_again() {
     table.rows.evict();
     assert!(!table.rows.is_resident(7) && table.index.len() == CHUNK_LEN);
     assert_eq!(table.peek(RecordNo::new(7)), None);
-    assert_eq!(table.prefetch([999, 7].into_iter()), [None, Some(RecordNo::new(7))]);
+    let found = Prefetch::exclusive(&mut table, |prefetch| prefetch.by_keys(|table| table, [999, 7]));
+    assert_eq!(found, [None, Some(RecordNo::new(7))]);
     assert_eq!(*table.get_or_default(8), 108);
     assert_eq!(table.len(), CHUNK_LEN);
 }
