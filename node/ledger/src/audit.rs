@@ -19,7 +19,7 @@
 //! refund 1    −5.00 to relation 7   ─┘
 //! ```
 //!
-//! Each table is scanned once, in steps. Between two steps, the [`StateSource`] may evict records from
+//! Tables are scanned in order, in steps. Between two steps, the [`StateSource`] may evict records from
 //! memory. The audit keeps a few sums for each person, relation and payment on a [`Worksheet`], which may be
 //! a file. So it needs little memory for a ledger of any size.
 //!
@@ -33,6 +33,7 @@
 //!
 //! * `report` has the invariants and the report.
 //! * `steps` has the order of the checks, and `sums` the numbers on the worksheet.
+//! * `keys` checks that each record is found by its key.
 //! * `persons` checks persons, relations, offers and transfers.
 //! * `bookings` checks debits, credits with references, applications and moves.
 //! * `corrections` checks later ids, joined persons, deaths, successors and mergers.
@@ -45,6 +46,7 @@ mod bookings;
 mod clearing;
 mod corrections;
 mod history;
+mod keys;
 mod persons;
 mod report;
 mod spending;

@@ -14,12 +14,10 @@ impl Auditor<'_, '_> {
         state
             .persons
             .prefetch_numbers(&bookings.clone().map(|(.., record)| record.person).collect::<Vec<_>>());
-        for (booking, key, record) in bookings {
+        for (_, key, record) in bookings {
             let (area, _) = *key;
             let id = &record.position;
-            let is_first = state.bookings.find(*key) == Some(booking);
-            let message = "the reference does not lead to its booking";
-            self.audit.check(Invariant::OneEffect, id, is_first, message);
+            self.audit.count(Invariant::OneEffect);
 
             let is_possible = self.is_possible_time(record.at) && !record.amount.is_zero();
             let message = "the time of the booking is impossible, or its amount is zero";

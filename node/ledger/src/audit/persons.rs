@@ -46,8 +46,6 @@ impl Auditor<'_, '_> {
                 let message = "the account is in another area than its owner";
                 audit.check(Invariant::Cases, id, is_home, message);
             }
-            let is_found = state.persons.find(*id) == Some(person);
-            self.audit.expect(Invariant::OnePair, id, is_found, "the person cannot be found by id");
             self.check_deduction_order(person, record);
             self.check_no_surviving_relations(person, record);
             for (case, must_be_open) in [(record.transfer, true), (record.failed_transfer, false)] {

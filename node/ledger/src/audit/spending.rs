@@ -10,6 +10,7 @@ use crate::rules::{TOMBSTONE_FINGERPRINT, usage};
 use crate::state::{Destination, HoldState, Payee, PaymentNo, PaymentRecord, PersonNo, RefundNo, State, Use};
 use alloc::vec::Vec;
 use core::ops::Range;
+use tables::{CHUNK_LEN, Key, Table};
 
 impl Auditor<'_, '_> {
     /// Checks invariants 6 and 8 for a range of holds.
@@ -121,7 +122,9 @@ impl Auditor<'_, '_> {
         let state = self.state;
         let is_valid = match record.payee {
             Payee::Institution(institution, med_type) => {
-                state.institutions.get(institution).is_some_and(|registered| {
+                let find = || state.institutions.find(institution);
+                let found = *self.totals.institutions.entry(institution).or_insert_with(find);
+                found.map(|number| &state.institutions[number]).is_some_and(|registered| {
                     let left = registered.lineage.iter().flat_map(|lineage| &lineage.left);
                     let mut areas = [&registered.area].into_iter().chain(left);
                     let former_kind = registered.lineage.as_ref().and_then(|lineage| lineage.former_kind);
@@ -229,12 +232,14 @@ impl Auditor<'_, '_> {
     }
 
     /// The position in the id of the record that an event has created, and true if the record exists.
-    fn created_record(&self, event: &Event) -> Option<(Position, bool)> {
+    fn created_record(&mut self, event: &Event) -> Option<(Position, bool)> {
         let state = self.state;
         Some(match event {
-            Event::Settled { payment, .. } => (payment.0, state.payments.find(*payment).is_some()),
+            Event::Settled { payment, .. } => {
+                (payment.0, has_record(&state.payments, *payment, &mut self.totals.next_payment))
+            }
             Event::RelationProposed { relation, .. } => {
-                (relation.0, state.relations.find(*relation).is_some())
+                (relation.0, has_record(&state.relations, *relation, &mut self.totals.next_relation))
             }
             Event::OfferMade { offer, .. } => (offer.0, state.offers.find(*offer).is_some()),
             Event::SpendAuthorised { hold, .. } => (hold.0, state.holds.find(*hold).is_some()),
@@ -245,6 +250,15 @@ impl Auditor<'_, '_> {
             _ => return None,
         })
     }
+}
+
+/// True if a table has a record. Requests mostly come in the order of their records, so the row `next` is
+/// tried first. The first record of each chunk is always searched for, which also checks the search.
+fn has_record<K: Key, R>(table: &Table<K, R>, key: K, next: &mut usize) -> bool {
+    let guess =
+        Some(table.number_of_row(*next)).filter(|_| *next < table.len() && !next.is_multiple_of(CHUNK_LEN));
+    let found = guess.filter(|guess| table.key(*guess) == key).or_else(|| table.find(key));
+    found.inspect(|number| *next = number.row_id() + 1).is_some()
 }
 
 fn total_refunded(record: &PaymentRecord) -> i128 {

@@ -32,6 +32,7 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
     let sums = WorksheetSums::new(source.state(), worksheet);
     let mut steps =
         StepwiseAudit { source, audit: Audit::default(), sums, totals: InMemoryTotals::default() };
+    let are_invoices_found = steps.check_keys()?;
     // The order matters: the records that add to a sum are scanned before the record that must equal it.
     steps.scan_table(
         |state| state.refunds.len(),
@@ -44,11 +45,14 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
         |state| state.payments.len(),
         |auditor, payments| {
             auditor.check_payments(payments.clone());
-            auditor.check_paid_once(payments.clone());
+            auditor.count_paid_bills(payments.clone());
             auditor.add_index_keys(IndexedRanges { payments, ..IndexedRanges::default() });
         },
     )?;
-    steps.scan_table(|state| state.invoices.len(), |auditor, range| auditor.check_bills(range))?;
+    steps.scan_table(|state| state.invoices.len(), |auditor, range| auditor.count_claims(range))?;
+    if !are_invoices_found || steps.totals.unclaimed_bills != 0 {
+        steps.scan_table(|state| state.payments.len(), |auditor, range| auditor.check_paid_once(range))?;
+    }
     steps.scan_table(|state| state.revisions.len(), |auditor, range| auditor.check_revisions(range))?;
     steps.run_step(0, |auditor| auditor.check_debts())?;
     steps.scan_table(|state| state.grants.len(), |auditor, range| auditor.check_grants(range))?;
@@ -135,7 +139,7 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
 }
 
 /// An audit in progress.
-struct StepwiseAudit<'a> {
+pub(super) struct StepwiseAudit<'a> {
     source: &'a mut dyn StateSource,
     audit: Audit,
     sums: WorksheetSums<'a>,
@@ -143,6 +147,10 @@ struct StepwiseAudit<'a> {
 }
 
 impl StepwiseAudit<'_> {
+    pub(super) fn state(&self) -> &State {
+        self.source.state()
+    }
+
     fn run_step(&mut self, records: usize, check: impl FnOnce(&mut Auditor<'_, '_>)) -> Option<()> {
         let StepwiseAudit { source, audit, sums, totals } = self;
         check(&mut Auditor { state: source.state(), audit, sums, totals });
@@ -150,10 +158,10 @@ impl StepwiseAudit<'_> {
     }
 
     /// Checks all rows of a table, a range in each step.
-    fn scan_table(
+    pub(super) fn scan_table(
         &mut self,
-        len: fn(&State) -> usize,
-        check: fn(&mut Auditor<'_, '_>, Range<usize>),
+        len: impl Fn(&State) -> usize,
+        mut check: impl FnMut(&mut Auditor<'_, '_>, Range<usize>),
     ) -> Option<()> {
         let len = len(self.source.state());
         let mut steps =

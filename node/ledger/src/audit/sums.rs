@@ -1,9 +1,9 @@
 //! The running sums of an audit. Those that grow with the ledger lie on a worksheet, and the others in
 //! memory.
 
-use crate::id::{Area, Position, Province};
+use crate::id::{Area, Institution, Position, Province};
 use crate::stamp::Month;
-use crate::state::{CaseNo, ObligationNo, PaymentNo, PersonNo, RelationNo, Scope, State, Use};
+use crate::state::{CaseNo, InstitutionNo, ObligationNo, PaymentNo, PersonNo, RelationNo, Scope, State, Use};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
@@ -183,8 +183,15 @@ pub(super) struct InMemoryTotals {
     pub(super) usages: BTreeMap<(Month, Province), u128>,
     /// The open advances of each fund.
     pub(super) drawn: BTreeMap<Province, i128>,
+    /// The payments that must claim a bill, less those that do.
+    pub(super) unclaimed_bills: i64,
+    /// The institutions that were looked up. Each has many payments.
+    pub(super) institutions: BTreeMap<Institution, Option<InstitutionNo>>,
     /// The positions of the remembered requests.
     pub(super) positions: BTreeSet<Position>,
+    /// The rows after those that the last requests have created.
+    pub(super) next_payment: usize,
+    pub(super) next_relation: usize,
     /// The checksum of the keys that each index must have.
     pub(super) indexes: Vec<u128>,
 }

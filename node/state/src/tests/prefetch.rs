@@ -146,3 +146,30 @@ async fn forgetting_the_last_answer_of_a_bulk_load_does_not_read_the_empty_slots
     assert!(few > 0, "the slots stay in memory");
     assert!(many < 10, "{many} reads under the lock for 100 empty chunks, and {few} for 10");
 }
+
+#[test]
+fn an_audit_from_disk_finds_a_key_that_is_used_twice_and_a_bill_without_its_claim() {
+    let duplicate_person = |ledger: &mut ledger::State| {
+        let first = ledger.persons.numbers().next().expect("a person");
+        ledger.persons.add(ledger.persons.key(first), ledger.persons[first].clone());
+    };
+    let unclaimed_bills = |ledger: &mut ledger::State| {
+        let invoice = ledger::command::Invoice { bill: ledger::Reference::new("S1"), ..Default::default() };
+        ledger
+            .payments
+            .numbers()
+            .for_each(|payment| ledger.payments[payment].invoice = Some(invoice.clone().into()));
+    };
+    let cases = [
+        (duplicate_person as fn(&mut ledger::State), "the person cannot be found by id"),
+        (unclaimed_bills, "its bill is paid twice, or is not known as paid"),
+    ];
+    let log = TestLog::random(2, Shape { entries: 300, persons: 200, steps: 8 });
+    for (damage, message) in cases {
+        let (_root, state) = replayed(&log, 300);
+        state.modify_unlogged(damage);
+        let mut ledger = state.check_disk(&|_| true).expect("it is read").expect("to its end").ledger;
+        let audit = state.audit(&mut ledger, &|_| true).expect("it is read").expect("to its end");
+        assert!(audit.findings.iter().any(|finding| finding.message == message), "{message}: {audit}");
+    }
+}
