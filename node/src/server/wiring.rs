@@ -27,7 +27,7 @@ use crate::tasks::scrub::ScrubTask;
 use crate::tasks::survey::StatusSurveyor;
 use crate::tasks::tick::Ticker;
 use crate::tasks::warnings::Warnings;
-use crate::tasks::{Tasks, audit_log};
+use crate::tasks::{Tasks, audit_log, feed_index};
 use crate::trust::sender_signature::SignatureVerifier;
 use host::fatal::FatalSignal;
 use host::fault::Fault;
@@ -230,6 +230,7 @@ fn start_tasks(shared: &NodeContext, settings: &Settings) {
     spawn(shared, "the autopilot", tasks.autopilot.clone().run());
     spawn(shared, "the backfill", tasks.backfill.clone().run());
     spawn(shared, "the notary", tasks.heads.clone().run());
+    spawn(shared, "the index of feeds", feed_index::run(state.clone(), settings.state.feed_index_interval));
     spawn(shared, "the scrubber", tasks.scrub.clone().run(settings.state.scrub_interval));
     if let Some(audit_log) = &shared.audit_log {
         spawn(shared, "the signatures of the trail", audit_log::run(audit_log.clone(), shared.pool.clone()));

@@ -6,17 +6,16 @@
 use super::authorization::Viewer;
 use super::fault_status;
 use super::redaction::{BillParties, Disclosure, reveals_bill};
-use super::subscription::{self, StreamEncoder, transactions_of};
+use super::subscription::{self, StreamEncoder};
 use crate::listener::Origin;
 use crate::service::shared::NodeContext;
-use ::ledger::query::feed::{self, EventAudience, EventContext, FeedParty, PartyRole};
+use ::ledger::query::feed::{self, EventAudience, EventContext, FeedParty, PartyRole, Provinces};
 use ::ledger::state::RelationNo;
-use ::ledger::{Answer, Caller, Event, Outcome, Position, Stamp, Transaction};
+use ::ledger::{Caller, Event, Outcome, Position, Stamp};
 use futures::stream::BoxStream;
 use prost::Message;
 use proto::v1::{self as pb, event::Kind};
-use state::miss::overlap;
-use state::{JournalPage, JournalRecord, State};
+use state::{Decision, JournalPage, JournalRecord, State};
 use std::sync::Arc;
 use tonic::{Request, Status};
 
@@ -24,9 +23,6 @@ use tonic::{Request, Status};
 const MAX_MESSAGE_BYTES: usize = 1_000_000;
 /// The bytes that protobuf adds to each event, for its tag and its length.
 const EVENT_OVERHEAD_BYTES: usize = 4;
-/// The transactions that are visited under one read lock of the state. No entry is applied meanwhile, and
-/// their records may have to be read from disk.
-const TRANSACTIONS_PER_LOCK: usize = 64;
 
 /// Sends the events from an index on to a client.
 pub(super) fn feed(
@@ -49,6 +45,10 @@ impl StreamEncoder for FeedEncoder {
 
     const PAGES_REPORT_PROGRESS: bool = true;
 
+    fn provinces(&self) -> Option<Provinces> {
+        self.viewer.identity().provinces()
+    }
+
     fn heartbeat(committed: u64, next: u64) -> pb::FeedResponse {
         pb::FeedResponse { next, committed, ..Default::default() }
     }
@@ -56,8 +56,8 @@ impl StreamEncoder for FeedEncoder {
     fn encode_page(&self, state: &State, page: &JournalPage) -> Result<Vec<pb::FeedResponse>, Status> {
         let mut events = Vec::new();
         for record in &page.entries {
-            let visible = map_decisions(state, record, |ledger, decision| {
-                decision.visible_events(ledger, &self.viewer)
+            let visible = map_decisions(state, record, self.provinces(), |ledger, decision| {
+                visible_events(decision, ledger, &self.viewer)
             })?;
             events.extend(visible.into_iter().flat_map(|visible| visible.events));
         }
@@ -108,30 +108,14 @@ fn split_into_messages(
     messages
 }
 
-/// A transaction of the journal with its answer.
-pub(super) struct Decision<'a> {
-    pub transaction: &'a Transaction,
-    pub answer: &'a Answer,
-    at: Stamp,
-}
-
-/// Converts the decisions of an entry, except answers that only repeat an earlier decision. `convert` must be
-/// safe to repeat, because it is retried after a read from disk.
+/// Converts the decisions of an entry. See [`State::map_decisions`].
 pub(super) fn map_decisions<T>(
     state: &State,
     record: &JournalRecord,
-    mut convert: impl FnMut(&::ledger::State, &Decision<'_>) -> Result<T, Status>,
+    provinces: Option<Provinces>,
+    convert: impl FnMut(&::ledger::State, &Decision<'_>) -> Result<T, Status>,
 ) -> Result<Vec<T>, Status> {
-    let times = feed::times(&record.answers, Stamp(record.stamp));
-    let decisions = transactions_of(record)?.transactions.iter().zip(&record.answers).zip(times);
-    let decisions = decisions.map(|((transaction, answer), at)| Decision { transaction, answer, at });
-    let originals: Vec<_> = decisions.filter(|decision| !decision.answer.repeated).collect();
-    let mut converted = Vec::with_capacity(originals.len());
-    for step in originals.chunks(TRANSACTIONS_PER_LOCK) {
-        let read = state.read_blocking(|reader| overlap(step, |decision| convert(reader, decision)));
-        converted.extend(read.map_err(fault_status)?);
-    }
-    converted.into_iter().collect()
+    state.map_decisions(record, provinces, convert).map_err(fault_status)?.into_iter().collect()
 }
 
 /// The part of a decision that a viewer may know.
@@ -144,46 +128,42 @@ pub(super) struct VisibleEvents {
     pub hides_bill: bool,
 }
 
-impl Decision<'_> {
-    /// Returns the events that concern a viewer. A refusal has none.
-    pub(super) fn visible_events(
-        &self,
-        state: &::ledger::State,
-        viewer: &Viewer,
-    ) -> Result<VisibleEvents, Status> {
-        let Outcome::Done(events) = &self.answer.outcome else { return Ok(VisibleEvents::default()) };
-        let position = self.answer.position;
-        let caller = self.transaction.caller;
-        let context = EventContext { position, at: self.at, caller };
-        let audiences = feed::concerned(state, context, events);
-        let audiences = audiences
-            .ok_or_else(|| Status::data_loss(format!("decision {position} names an unknown record")))?;
+/// Returns the events that concern a viewer. A refusal has none.
+pub(super) fn visible_events(
+    decision: &Decision<'_>,
+    state: &::ledger::State,
+    viewer: &Viewer,
+) -> Result<VisibleEvents, Status> {
+    let Outcome::Done(events) = &decision.answer.outcome else { return Ok(VisibleEvents::default()) };
+    let context @ EventContext { position, at, caller } = decision.context;
+    let audiences = feed::concerned(state, context, events);
+    let audiences =
+        audiences.ok_or_else(|| Status::data_loss(format!("decision {position} names an unknown record")))?;
 
-        let visibility = Visibility { state, viewer, position, at: self.at };
-        let shows_cause = caller == Caller::Node
-            || viewer.may_watch(state, &caller, position)
-            || audiences.get(feed::main_event_index(events)).is_some_and(|main| visibility.receives(main));
+    let visibility = Visibility { state, viewer, position, at };
+    let shows_cause = caller == Caller::Node
+        || viewer.may_watch(state, &caller, position)
+        || audiences.get(feed::main_event_index(events)).is_some_and(|main| visibility.receives(main));
 
-        let mut visible = Vec::new();
-        let mut hides_bill = false;
-        for (number, (event, concerned)) in events.iter().zip(&audiences).enumerate() {
-            if !visibility.receives(concerned) {
+    let mut visible = Vec::new();
+    let mut hides_bill = false;
+    for (number, (event, concerned)) in events.iter().zip(&audiences).enumerate() {
+        if !visibility.receives(concerned) {
+            hides_bill |= reveals_bill(event);
+            continue;
+        }
+        let mut message = wire::feed_event_to_proto(&context, number, event, concerned);
+        message.caller = shows_cause.then(|| wire::caller_to_proto(caller));
+        let message = visibility.redact(message, concerned);
+        match visibility.disclosure(events, number, concerned) {
+            Disclosure::Whole => visible.push(message),
+            Disclosure::Parts(parts) => {
                 hides_bill |= reveals_bill(event);
-                continue;
-            }
-            let mut message = wire::feed_event_to_proto(&context, number, event, concerned);
-            message.caller = shows_cause.then(|| wire::caller_to_proto(caller));
-            let message = visibility.redact(message, concerned);
-            match visibility.disclosure(events, number, concerned) {
-                Disclosure::Whole => visible.push(message),
-                Disclosure::Parts(parts) => {
-                    hides_bill |= reveals_bill(event);
-                    visible.extend(parts.event(event, message));
-                }
+                visible.extend(parts.event(event, message));
             }
         }
-        Ok(VisibleEvents { events: visible, shows_cause, hides_bill })
     }
+    Ok(VisibleEvents { events: visible, shows_cause, hides_bill })
 }
 
 /// Decides what a viewer may see of an event. It uses the areas that the persons had at the time of the

@@ -34,7 +34,7 @@ pub(super) async fn prove(
         status::status(Reason::RecordUnknown, message)
     };
     // An entry without transactions is not in the journal.
-    let read = shared.read_journal(index, 1, move |_, page| {
+    let read = shared.read_journal(index, 1, None, move |_, page| {
         let record = page.entries.first().filter(|record| record.index == index);
         record.map(DecidedEntry::of).transpose().map_err(fault_status)
     });

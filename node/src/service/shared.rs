@@ -17,6 +17,7 @@ use crate::raft::{Consensus, NodeId};
 use crate::read::{Freshness, Reads};
 use crate::tasks::Tasks;
 use crate::trust::sender_signature::SignatureVerifier;
+use ::ledger::query::feed::Provinces;
 use host::clock::{self, Clock};
 use host::fatal::FatalSignal;
 use parking_lot::Mutex;
@@ -127,10 +128,12 @@ impl NodeContext {
         &self,
         from: u64,
         max_bytes: usize,
+        provinces: Option<Provinces>,
         convert: impl FnOnce(&State, JournalPage) -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
         let state = self.state.clone();
         let read = host::blocking(move || {
+            let from = provinces.map_or(from, |provinces| state.skip_to_concerning(from, provinces));
             let page = state.journal_read(from, max_bytes).map_err(fault_status)?;
             if let Some((_, missing)) = page.missing {
                 let oldest = (missing + 1).to_string();

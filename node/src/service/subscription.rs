@@ -9,6 +9,7 @@ use crate::health::fitness::CUT_OFF_ELECTION_TIMEOUTS;
 use crate::listener::Origin;
 use crate::offline::backup::Restore;
 use crate::service::shared::NodeContext;
+use ::ledger::query::feed::Provinces;
 use futures::stream::BoxStream;
 use proto::status;
 use proto::text;
@@ -34,6 +35,9 @@ pub(super) trait StreamEncoder: Send + Sync + 'static {
 
     /// True if the messages of a page carry the next index, so that no heartbeat must follow them.
     const PAGES_REPORT_PROGRESS: bool;
+
+    /// The provinces outside which no decision concerns the subscriber. None if any may.
+    fn provinces(&self) -> Option<Provinces>;
 
     /// Returns a heartbeat, which says that everything before `next` has been sent.
     fn heartbeat(committed: u64, next: u64) -> Self::Message;
@@ -63,7 +67,7 @@ impl JournalReader {
         convert: impl FnOnce(&State, JournalPage) -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
         let _turn = self.shared.limits.journal_reads.turn(self.origin).await;
-        self.shared.read_journal(from, max_bytes, convert).await
+        self.shared.read_journal(from, max_bytes, None, convert).await
     }
 
     /// Checks that the last entry that the reader has seen (`mark`) matches this log's entry at that index.
@@ -247,6 +251,8 @@ async fn read_page<T: StreamEncoder>(
     encoder: Arc<T>,
     from: u64,
 ) -> Result<(Vec<T::Message>, u64), Status> {
+    let provinces = encoder.provinces();
     let convert = move |state: &State, page: JournalPage| Ok((encoder.encode_page(state, &page)?, page.next));
-    reader.read(from, PAGE_BYTES, convert).await
+    let _turn = reader.shared.limits.journal_reads.turn(reader.origin).await;
+    reader.shared.read_journal(from, PAGE_BYTES, provinces, convert).await
 }

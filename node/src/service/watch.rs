@@ -1,20 +1,21 @@
 //! Sends the decisions of the ledger to watchers, in the order of the log.
 
 use super::authorization::Viewer;
-use super::feed::{Decision, map_decisions};
+use super::feed::{map_decisions, visible_events};
 use super::sender::sender_runs;
 use super::subscription::{self, StreamEncoder, transactions_of};
 use super::{Reply, fault_status};
 use crate::listener::Origin;
 use crate::service::shared::NodeContext;
 use crate::trust::sender_signature::signature_to_proto;
+use ::ledger::query::feed::Provinces;
 use ::ledger::{Caller, Position, Stamp};
 use futures::stream::BoxStream;
 use prost::Message;
 use proto::status;
 use proto::v1::{self as pb, watch_response::Kind};
 use state::batch::SignedTransactions;
-use state::{JournalPage, JournalRecord, State};
+use state::{Decision, JournalPage, JournalRecord, State};
 use std::sync::Arc;
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
@@ -67,6 +68,10 @@ impl StreamEncoder for WatchEncoder {
 
     const PAGES_REPORT_PROGRESS: bool = false;
 
+    fn provinces(&self) -> Option<Provinces> {
+        self.viewer.identity().provinces()
+    }
+
     fn heartbeat(committed: u64, next: u64) -> pb::WatchResponse {
         pb::WatchResponse { kind: Some(Kind::Heartbeat(pb::Heartbeat { committed, next })) }
     }
@@ -82,7 +87,9 @@ impl StreamEncoder for WatchEncoder {
 
 impl WatchEncoder {
     fn encode_entry(&self, state: &State, record: &JournalRecord) -> Result<pb::Entry, Status> {
-        let decisions = map_decisions(state, record, |ledger, decision| self.decision(ledger, decision))?;
+        let decisions = map_decisions(state, record, self.provinces(), |ledger, decision| {
+            self.decision(ledger, decision)
+        })?;
         let decisions: Vec<_> = decisions.into_iter().flatten().collect();
         let senders = if self.request.with_transactions && self.viewer.identity().may_see_senders() {
             sender_runs(&transactions_of(record)?.senders, &decisions)
@@ -133,7 +140,7 @@ impl WatchEncoder {
             return Ok(None);
         }
 
-        let visible = decision.visible_events(state, &self.viewer)?;
+        let visible = visible_events(decision, state, &self.viewer)?;
         if visible.events.is_empty() {
             return Ok(None);
         }

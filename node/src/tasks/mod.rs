@@ -11,12 +11,14 @@
 //! * `autopilot` replaces absent voters, and returns the lead to preferred nodes.
 //! * `scrub` reads all files from time to time, and repairs damage.
 //! * `backfill` fills the gaps of the journal from other nodes.
+//! * `feed_index` notes the provinces that each decision concerns.
 //! * `audit_log` signs the end of the audit log.
 //! * `warnings` finds problems of the node before they lead to an outage.
 
 pub(crate) mod audit_log;
 pub(crate) mod autopilot;
 pub(crate) mod backfill;
+pub(crate) mod feed_index;
 pub(crate) mod gossip;
 pub(crate) mod heads;
 mod own_transaction;

@@ -10,6 +10,7 @@ use client::trust::Name::{Agency, Auditor, Institution, National, Operator, Plat
 use client::trust::{Holder, Job, Name, Office};
 use host::NodeId;
 use host::clock;
+use ledger::query::feed::Provinces;
 use ledger::{Caller, Transaction};
 use proto::provinces::NODE_IDS_PER_PROVINCE;
 use proto::status;
@@ -341,6 +342,14 @@ impl Identity {
         } else {
             self
         }
+    }
+
+    /// The provinces to which all names belong. None if a name belongs to none, and so may read further.
+    pub(crate) fn provinces(&self) -> Option<Provinces> {
+        let add = |provinces: Provinces, name: &Name| {
+            Some(provinces.union(ledger::Province::new(name.province()?)?.into()))
+        };
+        self.names()?.iter().try_fold(Provinces::default(), add)
     }
 
     /// True if all records may be read.

@@ -3,6 +3,7 @@
 use crate::Applied;
 use crate::apply::decisions::Decisions;
 use crate::checkpoint::pacer::Pacer;
+use crate::feed_index::FeedIndex;
 use crate::journal::Journal;
 use crate::poison::{Poison, StallDetector, WriteProgress};
 use crate::repair::Repairs;
@@ -33,7 +34,7 @@ pub const DIGEST_HISTORY_LEN: usize = 4096;
 /// | 2 | `applying` | one entry, the start of a checkpoint, or the installing of a snapshot |
 /// | 3 | `memory` | one entry, one query, or one step of a checkpoint |
 /// | 4 | `store`, `snapshots`, `stall_detector`, `KeyStore::merges` | a look-up, the removal of old snapshots, or a merge of keys |
-/// | 5 | `applied`, `digests`, `decisions`, `memory_pressure`, `pacer`, the block cache, and all other locks of [`Store`], [`Journal`], [`Repairs`] and [`WriteProgress`] | one access |
+/// | 5 | `applied`, `digests`, `decisions`, `memory_pressure`, `pacer`, the block cache, and all other locks of [`Store`], [`Journal`], [`FeedIndex`], [`Repairs`] and [`WriteProgress`] | one access |
 ///
 /// No thread holds two locks of the same level. The locks of level 4 are held while these are taken:
 ///
@@ -70,6 +71,7 @@ pub(crate) struct Inner {
     /// True if the ledger was not all in memory after the last entry.
     pub(crate) is_on_disk: AtomicBool,
     pub(crate) journal: Journal,
+    pub(crate) feed_index: FeedIndex,
 
     // Checkpoints (`checkpoint.rs`).
     /// Locked while the store is written, or must not change.

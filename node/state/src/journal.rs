@@ -17,6 +17,7 @@
 //! Entries that other nodes have sent for the gaps lie in a folder of their own
 //! (`journal/segment/backfill.rs`).
 
+pub(crate) mod decision;
 pub(crate) mod retention;
 pub(crate) mod salvage;
 pub(crate) mod segment;
@@ -181,7 +182,7 @@ impl Journal {
             journal_writer.execute(command, reply)
         })
         .map_err(|e| Fault::io("start thread", dir, e))?;
-        let recent_bytes = settings.journal_recent_bytes;
+        let recent_bytes = settings.recent_journal_bytes();
         Ok(Journal { files, recent_bytes, recent: Mutex::default(), held: Mutex::default(), writer, poison })
     }
 

@@ -29,6 +29,7 @@
 //! | `checkpoint` | decides when a checkpoint is due, and drives its steps | |
 //! | `store` | the files of checkpoints: parts, pages, the LSM tree of keys, sled, compaction | `sm/gen-N/` |
 //! | `journal` | entries with their answers, for watchers | `journal/`, `backfill/` |
+//! | `feed_index` | the provinces that each decision of the journal concerns | `feed/` |
 //! | `snapshot` | builds, serves, receives and installs snapshots | `snap/` |
 //! | `recovery` | opens a state after a stop or a crash, and rebuilds a damaged one | `sm/CURRENT`, `quarantine/` |
 //! | `repair` | scrubs the files of a running node, and tracks repairs | |
@@ -42,6 +43,7 @@ mod apply;
 pub mod backup;
 pub mod batch;
 mod checkpoint;
+mod feed_index;
 pub mod files;
 mod inner;
 mod journal;
@@ -59,6 +61,7 @@ mod tests;
 
 pub use apply::decisions::Decisions;
 pub use inner::DIGEST_HISTORY_LEN;
+pub use journal::decision::Decision;
 pub use journal::retention::BackfillGap;
 pub use journal::salvage::{SalvagedEntry, SalvagedJournals};
 pub use journal::segment::Gap;
@@ -79,6 +82,7 @@ pub use store::parts::{Parts, verify_part};
 
 use batch::Batch;
 use checkpoint::checkpoint_on_request;
+use feed_index::FeedIndex;
 use host::clock::duration_histogram;
 use host::fault::Fault;
 use host::{DiskLock, Worker};
@@ -208,6 +212,7 @@ impl State {
             applied: Mutex::new(applied),
             memory_pressure: Mutex::new(MemoryPressure::Low),
             journal,
+            feed_index: FeedIndex::new(dir),
 
             writing: Mutex::new(CheckpointState { store: store.clone(), manifest, is_closed: false }),
             store: RwLock::new(store),

@@ -7,6 +7,7 @@ mod copies;
 mod crash;
 mod damage;
 mod faults;
+mod feed_index;
 mod fuzz;
 mod history;
 mod journal;

@@ -38,8 +38,9 @@ async fn start() -> (tempfile::TempDir, SingleNode, Gate) {
     let gate = Gate::default();
     let mut settings = settings(NODE, dir.path());
     settings.state.memory_bytes = Some(1);
-    // A tick would read, too.
+    // A tick and the index of feeds would read, too.
     settings.tick_interval = 100 * TIMEOUT;
+    settings.state.feed_index_interval = 100 * TIMEOUT;
     let closed = gate.clone();
     settings.state.reads.before_read = Steps::new(move |kind| {
         let held = closed.lock().unwrap().take_if(|_| kind == "records");

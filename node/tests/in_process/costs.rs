@@ -109,6 +109,7 @@ impl ColdLedger {
         let counter = reads.clone();
         let mut settings = node::Settings { tick_interval: 100 * TIMEOUT, ..nation.settings() };
         settings.state.memory_bytes = Some(1);
+        settings.state.feed_index_interval = 100 * TIMEOUT;
         settings.state.reads.before_read =
             Steps::new(move |kind| _ = counter.fetch_add(usize::from(kind == "records"), Ordering::Relaxed));
         let clock = settings.clock.clone();
@@ -251,5 +252,35 @@ async fn the_records_of_other_parties_make_no_query_read_more() {
     assert_no_more(&few, &many_bills);
     ledger.add_families(70..700).await;
     assert_no_more(&many_bills, &ledger.measure().await);
+    ledger.cluster.node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_feed_reads_only_the_records_of_its_own_events_and_misses_none() {
+    let ledger = ColdLedger::new().await;
+    ledger.add_families(0..70).await;
+    ledger.add_bills(0..200).await;
+    ledger.evict().await;
+    let last = ledger.cluster.index();
+    let read_feeds = async || {
+        let mut feeds = Vec::new();
+        let hospital = format!("institution/{HOSPITAL}");
+        for name in ["province/44", "province/32", "bridge/34", "agency/410100", &hospital, "auditor"] {
+            ledger.evict().await;
+            let before = ledger.reads.load(Ordering::Relaxed);
+            let events =
+                crate::feed::events(&ledger.nation.client(&ledger.cluster.node, &[name]), 1, last).await;
+            feeds.push((events, ledger.reads.load(Ordering::Relaxed) - before));
+        }
+        feeds.into_iter().unzip::<_, _, Vec<_>, Vec<_>>()
+    };
+
+    let (unindexed, reads) = read_feeds().await;
+    assert!(reads[0] > 5 && unindexed.iter().all(|events| !events.is_empty()), "{reads:?}");
+    while ledger.cluster.node.state().extend_feed_index().expect("the index is extended") {}
+    let (indexed, reads) = read_feeds().await;
+    assert!(indexed == unindexed, "the index has changed a feed");
+    // The newest entries register a pharmacy, and are not indexed.
+    assert!(reads[0] <= 1, "a province without persons reads the records of others: {reads:?}");
     ledger.cluster.node.shutdown().await;
 }

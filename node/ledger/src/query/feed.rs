@@ -9,11 +9,14 @@ mod tests;
 
 use crate::command::{Caller, Party};
 use crate::decision::{Answer, Event, LegRefunded, Outcome};
-use crate::id::{Area, CaseId, HoldId, Institution, PaymentId, Person, Position, RefundId, RelationId};
+use crate::id::{
+    Area, CaseId, HoldId, Institution, PaymentId, Person, Position, Province, RefundId, RelationId,
+};
 use crate::money::Fen;
 use crate::stamp::Stamp;
 use crate::state::{Areas, Destination, Payee, PaymentRecord, PersonNo, RelationNo, State};
 use alloc::vec::Vec;
+use serde::{Deserialize, Serialize};
 
 /// The part that a person has in an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,6 +97,59 @@ pub struct EventAudience {
     pub is_setting: bool,
     /// The postings, in the order in which the money moved.
     pub postings: Vec<Posting>,
+}
+
+/// A set of provinces.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Provinces(u64);
+
+impl Provinces {
+    /// All of them.
+    pub const ALL: Provinces = Provinces(u64::MAX);
+
+    /// The province to which a caller belongs, if any.
+    pub fn of(caller: Caller) -> Provinces {
+        let province = match caller {
+            Caller::Province(province) => Some(province),
+            Caller::Agency(area) => Some(area.province()),
+            Caller::Institution(code) => code.province(),
+            Caller::National | Caller::Auditor | Caller::Person(_) | Caller::Node => None,
+        };
+        province.map(Provinces::from).unwrap_or_default()
+    }
+
+    /// The provinces that are in either set.
+    #[must_use]
+    pub fn union(self, other: Provinces) -> Provinces {
+        Provinces(self.0 | other.0)
+    }
+
+    /// True if a province is in both sets.
+    pub fn intersects(self, other: Provinces) -> bool {
+        self.0 & other.0 != 0
+    }
+}
+
+impl From<Province> for Provinces {
+    fn from(province: Province) -> Provinces {
+        Provinces(1 << (province.code() - Province::ALL[0]))
+    }
+}
+
+impl EventAudience {
+    /// The provinces of all offices and institutions that the event concerns. Mergers, moves and successions
+    /// stay within a province, so none of them changes this set later.
+    pub fn provinces(&self) -> Provinces {
+        if self.is_setting {
+            return Provinces::ALL;
+        }
+        let areas = self.parties.iter().flat_map(|party| [party.areas.insurance, party.areas.account]);
+        let callers = areas.map(Caller::Agency).chain(self.institution.map(Caller::Institution));
+        callers
+            .chain(self.others.iter().copied())
+            .map(Provinces::of)
+            .fold(Provinces::default(), Provinces::union)
+    }
 }
 
 /// The position, the time and the caller of a transaction that was done.

@@ -6,7 +6,7 @@
 use super::pagination::{make_token, page_rows, read_token};
 use super::{Answered, QueryCall, invalid_field, not_found};
 use crate::service::authorization::{AccessControlled, Checked, Viewer};
-use crate::service::feed::{Decision, map_decisions};
+use crate::service::feed::{map_decisions, visible_events};
 use crate::service::{fault_status, task_status};
 use ::ledger::state::SubmissionNo;
 use ::ledger::{
@@ -17,6 +17,7 @@ use client::trust::{Job, Name, Office};
 use heck::ToSnakeCase;
 use proto::status;
 use proto::v1::{self as pb, Reason};
+use state::Decision;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of submissions that one call scans. The state is locked meanwhile.
@@ -54,7 +55,7 @@ impl FoundDecision {
             .as_ref()
             .is_some_and(|sender| viewer.identity().is_gateway_named(&sender.name));
         let may_watch = is_own || viewer.may_watch(state, &transaction.caller, answer.position);
-        let shows_cause = may_watch || decision.visible_events(state, viewer)?.shows_cause;
+        let shows_cause = may_watch || visible_events(decision, state, viewer)?.shows_cause;
         self.is_visible |= shows_cause;
         let result = wire::answer_to_proto(transaction.request, answer);
         self.record.caller = Some(wire::caller_to_proto(transaction.caller));
@@ -228,7 +229,7 @@ impl QueryCall<'_> {
             let read = host::blocking(move || -> Answered<_> {
                 let page = state.journal_read(index, 1).map_err(fault_status)?;
                 for entry in page.entries.iter().filter(|entry| entry.index == index) {
-                    map_decisions(&state, entry, |ledger, decision| {
+                    map_decisions(&state, entry, None, |ledger, decision| {
                         match found.get_mut(&decision.answer.position) {
                             Some(found) => found.complete(ledger, &viewer, decision),
                             None => Ok(()),

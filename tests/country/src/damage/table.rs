@@ -22,6 +22,9 @@ const LOSSES: [&str; 4] = ["deleted", "emptied", "cut", "older"];
 /// A path, in which a star stands for a number or a hash, and the outcome of each of the [`LOSSES`].
 type Row = (&'static str, [Outcome; 4]);
 
+/// A ledger of this size has such a file only if a gap of its journal was filled late.
+const FEED_INDEX: &str = "feed/*";
+
 pub const DESK: &[Row] = &[("items.redb", [Refused, Refused, Refused, Reported]), ("CHANGES", [Complete; 4])];
 
 pub const BRIDGE: &[Row] = &[("store.redb", [Complete; 4])];
@@ -48,6 +51,7 @@ pub const NODE: &[Row] = &[
     ("SYNCED", [Complete; 4]),
     ("VOTE", [Complete; 4]),
     ("backfill/*.seg", [Complete; 4]),
+    (FEED_INDEX, [Complete; 4]),
     ("last-archive", [Complete; 4]),
     ("last-backup", [Complete; 4]),
     ("log/LOCK", [Complete; 4]),
@@ -89,6 +93,7 @@ impl Case {
     /// Every loss that changes a file. Each file must have a row, and each row a file.
     pub fn all(table: &[Row], intact: &Files, older: &Files) -> Vec<Case> {
         let mut unused: BTreeSet<&str> = table.iter().map(|(pattern, _)| *pattern).collect();
+        unused.remove(FEED_INDEX);
         let mut cases = Vec::new();
         for (name, bytes) in &intact.0 {
             let row = table.iter().find(|(pattern, _)| matches(pattern, name));
