@@ -7,7 +7,7 @@
 
 mod file;
 pub mod keys;
-mod memory;
+pub(crate) mod memory;
 
 pub use program::settings::value;
 
@@ -198,13 +198,20 @@ impl Config {
 
     /// Refuses too much memory: all voters grow alike, and would be OOM-killed together.
     fn check_memory(&self, allowed: u64) -> Result<(), CliError> {
-        if self.size("state.memory") <= allowed {
+        if self.size("state.memory").saturating_add(memory::OVERHEAD_BYTES) <= allowed {
             return Ok(());
         }
-        let what = tr!("is more than the {}MiB that the machine or the cgroup allows", allowed >> 20);
-        Err(self
-            .invalid_value_error("state.memory", what)
-            .next(tr!("remove the setting: the node then takes half of that")))
+        let what = tr!(
+            "and {}MiB for the program and its buffers are more than the {}MiB that the machine or the cgroup allows",
+            memory::OVERHEAD_BYTES >> 20,
+            allowed >> 20
+        );
+        let next = if allowed / 2 >= memory::OVERHEAD_BYTES {
+            tr!("remove the setting: the node then takes half of that")
+        } else {
+            tr!("give the node more memory: see docs/hardware.md")
+        };
+        Err(self.invalid_value_error("state.memory", what).next(next))
     }
 
     /// True if the node id or the province is set.

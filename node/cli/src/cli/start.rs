@@ -156,6 +156,7 @@ pub fn run(args: StartArgs) -> Result<Exit> {
     });
     let settings = settings(&config)?;
     require_own_disk(&settings.data_dir)?;
+    crate::config::memory::tune_allocator(settings.state.memory_bytes);
     let keyring = if args.insecure { None } else { Some(keyring(&config)?) };
     let console = ConsoleSettings { files: args.console_files, drill: args.drill, ..settings.console };
     let settings = Settings { expected, moved: moved.collect(), keyring, console, ..settings };

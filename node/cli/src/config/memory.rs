@@ -1,7 +1,13 @@
-//! Finds the memory that the machine and the cgroup of the process allow.
+//! Finds the memory that the machine and the cgroup of the process allow, and keeps the allocator within it.
 
 use std::fs::read_to_string;
 use std::path::Path;
+
+/// The memory that a node may take beyond `state.memory`, however small that is.
+pub const OVERHEAD_BYTES: u64 = 256 << 20;
+
+/// From this `state.memory` on, the half that records leave free has room for all that.
+const AMPLE_BYTES: usize = 1 << 30;
 
 /// The memory that this process may use, in bytes. None without `/proc`.
 pub fn allowed() -> Option<u64> {
@@ -12,6 +18,14 @@ pub fn allowed() -> Option<u64> {
 /// processes.
 pub fn default_setting(allowed: u64) -> String {
     format!("{}MiB", (allowed / 2) >> 20)
+}
+
+/// Lets a node with little memory return freed pages to the system at once. The allocator would otherwise
+/// keep about 100 MiB of them, which saves a tenth of the CPU time.
+pub fn tune_allocator(memory_bytes: Option<usize>) {
+    if memory_bytes.is_some_and(|bytes| bytes < AMPLE_BYTES) {
+        mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, 0);
+    }
 }
 
 /// The smallest of the machine's memory and the limits of the cgroup and its parents, in bytes.
