@@ -27,7 +27,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from threading import Thread
 
-from local_node import NATION, Authority, Json, LocalNode, NotFoundError, position
+from local_node import NATION, Authority, Json, LocalNode, NotFoundError, cpu_seconds, position
 
 ROOT = Path(__file__).parents[1]
 OWN_AREAS = ["320100", "320500", "410100", "410300"]
@@ -289,8 +289,7 @@ class Ledger(LocalNode):
         return datetime.fromtimestamp(self.now(), timezone(timedelta(hours=8)))
 
     def cpu_seconds(self) -> float:
-        # Linux derives the id of a process's CPU clock in this way.
-        return time.clock_gettime(~self.process << 3 | 2)
+        return cpu_seconds(self.process)
 
     def slices(self) -> Iterator[tuple[Population, list[Family]]]:
         """The two populations take turns, so that their records lie between one another."""

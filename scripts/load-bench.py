@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from datetime import date, timedelta
 from pathlib import Path
 
-from local_node import NODE, Authority, LocalNode
+from local_node import Authority, LocalNode
 
 HEADINGS = ["姓名", "证件号码", "险种", "统筹区", "参保状态"]
 RELATIONSHIPS = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
@@ -78,9 +78,7 @@ def main() -> None:
                 write(file, count)
                 with node.running("data", ["--new"], {}):
                     node.command("person", "new-key", "--out=person.key")
-                    node.command(
-                        "cluster", "init", f"--voter={NODE}={node.addresses['peers']},{node.addresses['clients']}"
-                    )
+                    node.command("cluster", "init", f"--voter={node.member()}")
                     node.command("scheme", "start", "--province=41", "--person-key=person.key", role="national")
                     check = measure(node, file, count, "--check")
                     strangers = measure(node, file, count, "--update")

@@ -45,6 +45,11 @@ def role_of(caller: Json) -> str:
     return {"national": "national", "person": "platform"}.get(kind, f"{kind}/{code}")
 
 
+def cpu_seconds(pid: int) -> float:
+    # Linux derives the id of a process's CPU clock in this way.
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 async def read_body(reader: asyncio.StreamReader, headers: dict[str, str]) -> bytes:
     if "content-length" in headers:
         return await reader.readexactly(int(headers["content-length"]))
@@ -86,6 +91,7 @@ class LocalNode:
     """Without an authority, the node is insecure, and all roles share their connections."""
 
     def __init__(self, program: str, folder: Path, authority: Authority | None = None, days_ahead: int = 0) -> None:
+        self.node = NODE
         self.program = program
         self.folder = folder
         self.authority = authority
@@ -109,9 +115,10 @@ class LocalNode:
 
     @contextmanager
     def running(self, name: str, flags: list[str], environment: dict[str, str]) -> Iterator[int]:
-        command = [self.program, "start", f"--node={NODE}", f"--data-dir={self.folder / name}"]
+        command = [self.program, "start", f"--node={self.node}", f"--data-dir={self.folder / name}"]
         command += [f"--clock-ahead={self.folder / 'clock'}", "--log-level=error", *flags]
-        command.append(f"--certs={self.authority.certificates(f'node/{NODE}')}" if self.authority else "--insecure")
+        certificates = self.authority and self.authority.certificates(f"node/{self.node}")
+        command.append(f"--certs={certificates}" if certificates else "--insecure")
         for kind, address in zip(("peer", "api", "console"), self.addresses.values(), strict=True):
             command.append(f"--listen-{kind}={address}")
         with subprocess.Popen(command, env=os.environ | environment, stdout=subprocess.PIPE, text=True) as node:
@@ -124,6 +131,9 @@ class LocalNode:
             finally:
                 self.disconnect()
                 node.terminate()
+
+    def member(self) -> str:
+        return f"{self.node}={self.addresses['peers']},{self.addresses['clients']}"
 
     def environment(self, role: str) -> dict[str, str]:
         """Lets a command reach the node in a role."""
@@ -203,7 +213,7 @@ class LocalNode:
 
     async def start_scheme(self, areas: list[str]) -> None:
         """Forms the cluster, and opens areas with externally held accounts. That takes three days."""
-        self.command("cluster", "init", f"--voter={NODE}={self.addresses['peers']},{self.addresses['clients']}")
+        self.command("cluster", "init", f"--voter={self.member()}")
         soon = datetime.fromtimestamp(int(self.now()) + 2 * 86_400, UTC).isoformat()
         policy = json.loads(self.command("scheme", "policy", "2026-10", "--from", soon[:10], role="national"))
         await self.send(NATION, "set_policy", [policy["set_policy"]])

@@ -11,9 +11,9 @@ postgres=(/usr/lib/postgresql/*/bin)
 export GONGJI GONGJI_LANG=en DIR=$folder/gongji PATH=$PATH:${postgres[-1]} PGHOST=127.0.0.1 PGPORT=25430 PGDATABASE=postgres
 trap 'pkill -KILL -f "$folder/" || true; rm -rf "$folder"' EXIT
 
-start_postgres() {
+start_postgres() { # accounts, memory
   initdb --auth trust "$folder/pg0"
-  printf '%s\n' "max_connections = 300" "shared_buffers = 512MB" "unix_socket_directories = ''" \
+  printf '%s\n' "max_connections = 300" "shared_buffers = $2" "unix_socket_directories = ''" \
     "synchronous_standby_names = 'ANY 1 (*)'" >>"$folder/pg0/postgresql.conf"
   for replica in 0 1 2; do
     [ $replica = 0 ] || pg_basebackup --checkpoint fast --write-recovery-conf --pgdata "$folder/pg$replica"
@@ -21,15 +21,20 @@ start_postgres() {
   done
   psql --command "CREATE TABLE account (id int PRIMARY KEY, fen bigint CHECK (fen >= 0));
     CREATE TABLE payment (request uuid PRIMARY KEY, payer int, payee int, fen bigint);
-    INSERT INTO account SELECT generate_series(1, 10000), 1000000; ANALYZE"
+    INSERT INTO account SELECT generate_series(1, $1), 1000000; ANALYZE"
   # One statement records a request id, and moves its money.
-  cat >"$folder/pay.sql" <<'END'
-\set payer random(1, 5000)
-\set payee random(5001, 10000)
+  cat >"$folder/pay.sql" <<END
+\set payer random(1, $(($1 / 2)))
+\set payee random($(($1 / 2 + 1)), $1)
 WITH new AS (INSERT INTO payment VALUES (gen_random_uuid(), :payer, :payee, 1) ON CONFLICT DO NOTHING RETURNING *)
 UPDATE account SET fen = account.fen + CASE id WHEN payer THEN -new.fen ELSE new.fen END FROM new WHERE id IN (payer, payee);
 END
 } >/dev/null
+
+stop_postgres() {
+  for replica in 2 1 0; do pg_ctl --silent --pgdata "$folder/pg$replica" stop; done
+  rm -rf "$folder"/pg[012]
+}
 
 gongji_throughput() { # options...
   "$GONGJI" bench --dir "$folder" "$@" 2>&1 | awk '/^per second/ { print $3 }'
@@ -103,7 +108,7 @@ etcd_failover() { # signal
   rm -rf "$folder/etcd"
 } 2>/dev/null
 
-start_postgres
+start_postgres 10000 512MB
 for _ in $(seq "${1:-3}"); do
   throughput 1 unary
   throughput 256 unary
@@ -112,4 +117,11 @@ for _ in $(seq "${1:-3}"); do
   echo "failover after a crash, ms: gongji $(gongji_failover KILL), etcd $(etcd_failover KILL)"
   echo "failover from a frozen leader, ms: gongji $(gongji_failover STOP), etcd $(etcd_failover STOP)"
 done
-for replica in 2 1 0; do pg_ctl --silent --pgdata "$folder/pg$replica" stop; done
+stop_postgres
+
+start_postgres 400000 16MB
+for _ in $(seq "${1:-3}"); do
+  ours=$(gongji_throughput --clients 256 --mode unary --seconds 8 --couples 200000 --node-flag=--state-memory=16MiB)
+  echo "transactions a second, 256 clients, 400,000 persons in 16 MiB: gongji $ours, PostgreSQL $(seconds=8 postgres_throughput 256)"
+done
+stop_postgres
