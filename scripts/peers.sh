@@ -41,7 +41,7 @@ gongji_throughput() { # options...
 }
 
 postgres_throughput() { # clients
-  pgbench --no-vacuum --protocol prepared --client "$1" --time $seconds --file "$folder/pay.sql" | awk '/^tps/ { print int($3) }'
+  pgbench --no-vacuum --protocol prepared --client "$1" --time "$seconds" --file "$folder/pay.sql" | awk '/^tps/ { print int($3) }'
 }
 
 tigerbeetle_throughput() { # batch, clients
