@@ -36,7 +36,7 @@ pub struct StateSettings {
     pub checkpoint_timeout: Duration,
     /// The time in which all files of the node are read once, to find damage.
     pub scrub_interval: Duration,
-    /// The number of threads of an audit or of another long scan. By default, payments keep half of the cores.
+    /// The number of threads of an audit or another long scan. By default, payments keep half of the cores.
     pub scan_threads: usize,
     /// The interval at which new entries of the journal are added to the index of feeds.
     pub feed_index_interval: Duration,

@@ -1,7 +1,7 @@
 //! Checks that a bill is paid once.
 //!
 //! An invoice record claims a bill for one payment. If as many payments are claimed as have an unrefunded
-//! bill, no bill is paid twice. Only otherwise is the claim of each payment looked up, which takes far longer.
+//! bill, no bill is paid twice. Only otherwise is the claim of each payment looked up, which is slow.
 
 use super::{Auditor, Invariant};
 use crate::id::{Institution, Reference};

@@ -74,7 +74,14 @@ impl State {
                 let mut attempts = 0;
                 retry_blocking(|attempt| {
                     attempts += 1;
-                    overlap(step, |transaction| self.dry_run(attempt, stamp, transaction))
+                    // Mostly nothing is missing, which a single dry run shows. Otherwise each transaction
+                    // gets its own, so that their reads overlap.
+                    let together = if attempts == 1 { step.len() } else { 1 };
+                    overlap(step.chunks(together), |transactions| {
+                        self.with_dry_run(attempt, stamp, |entry| {
+                            transactions.iter().for_each(|transaction| drop(entry.decide(transaction)));
+                        })
+                    })
                 });
                 if attempts == 1 && step[0].profile().is_frequent {
                     break;

@@ -1,11 +1,10 @@
 //! Chunks against a plain list, with images, evictions and truncations in between.
 
-extern crate std;
-
 use super::*;
 use crate::codec;
 use crate::{EVICTION_STEPS, PartName, Storage, StoredKey};
 use alloc::collections::BTreeMap;
+use core::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 #[test]
 fn records_that_a_dry_run_has_taken_back_are_not_stored() {
@@ -125,14 +124,9 @@ fn records_that_leave_memory_come_back_as_they_were() {
 #[test]
 fn a_read_brings_back_no_record_that_has_changed_meanwhile() {
     let store = |chunks: &mut Chunks<u32>, disk: &SharedDisk| {
-        let mut parts = Vec::new();
         chunks.begin_image(9, false);
-        chunks.take_image(9, usize::MAX, &mut parts);
-        for part in parts {
-            let mut bytes = Vec::new();
-            part.write(&mut bytes);
-            disk.0.lock().unwrap().insert(part.name().to_vec(), bytes);
-        }
+        chunks.take_image(9, usize::MAX, &mut Vec::new());
+        disk.0.store(chunks[7], Relaxed);
         // The first visit only notes that a record is unused.
         (0..2).for_each(|_| chunks.evict());
     };
@@ -160,13 +154,17 @@ fn a_read_brings_back_no_record_that_has_changed_meanwhile() {
     }
 }
 
-/// A storage that gets new checkpoints.
+/// A storage with one chunk, whose records are their offsets. Only record 7 gets new versions.
 #[derive(Default)]
-struct SharedDisk(std::sync::Mutex<BTreeMap<Vec<u8>, Vec<u8>>>);
+struct SharedDisk(AtomicU32);
 
 impl Storage for SharedDisk {
-    fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>> {
-        self.0.lock().unwrap().read_parts(names)
+    fn read_parts(&self, _names: &[PartName]) -> Vec<Vec<u8>> {
+        let mut records: Vec<u32> = (0..CHUNK_LEN as u32).collect();
+        records[7] = self.0.load(Relaxed);
+        let mut bytes = Vec::new();
+        codec::append_all(records.iter(), &mut bytes);
+        alloc::vec![bytes]
     }
 
     fn find_part(&self, _name: &[u8]) -> Option<Vec<u8>> {
