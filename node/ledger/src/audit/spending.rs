@@ -255,8 +255,7 @@ impl Auditor<'_, '_> {
 /// True if a table has a record. Requests mostly come in the order of their records, so the row `next` is
 /// tried first. The first record of each chunk is always searched for, which also checks the search.
 fn has_record<K: Key, R>(table: &Table<K, R>, key: K, next: &mut usize) -> bool {
-    let guess =
-        Some(table.number_of_row(*next)).filter(|_| *next < table.len() && !next.is_multiple_of(CHUNK_LEN));
+    let guess = (*next < table.len() && !next.is_multiple_of(CHUNK_LEN)).then(|| table.number_of_row(*next));
     let found = guess.filter(|guess| table.key(*guess) == key).or_else(|| table.find(key));
     found.inspect(|number| *next = number.row_id() + 1).is_some()
 }

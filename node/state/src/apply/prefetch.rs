@@ -45,17 +45,17 @@ impl State {
     }
 
     fn fetch_known_records(&self, stamp: Stamp, transactions: &[Transaction]) {
-        let prefetch = Prefetch(&|work| {
+        let prefetch = Prefetch::<ledger::State>(&|work| {
             retry_blocking(|_| {
                 let mut memory = self.inner.memory.write();
                 if self.inner.poison.check().is_ok() {
                     let _on_miss = OnMiss::Unwind.enter();
-                    work(&mut *memory.ledger);
+                    work(&mut memory.ledger);
                 }
             });
         });
         let slots = MAX_PENDING_TRANSACTIONS + transactions.len();
-        prefetch.locked(|state: &mut ledger::State| state.requests.prefetch_free_slots(slots));
+        prefetch.locked(|state| state.requests.prefetch_free_slots(slots));
         for step in transactions.chunks(TRANSACTIONS_PER_STEP) {
             ledger::prefetch_from_disk(&prefetch, stamp, step);
         }

@@ -155,10 +155,7 @@ fn an_audit_from_disk_finds_a_key_that_is_used_twice_and_a_bill_without_its_clai
     };
     let unclaimed_bills = |ledger: &mut ledger::State| {
         let invoice = ledger::command::Invoice { bill: ledger::Reference::new("S1"), ..Default::default() };
-        ledger
-            .payments
-            .numbers()
-            .for_each(|payment| ledger.payments[payment].invoice = Some(invoice.clone().into()));
+        ledger.payments.numbers().for_each(|payment| ledger.payments[payment].invoice = Some(invoice.into()));
     };
     let cases = [
         (duplicate_person as fn(&mut ledger::State), "the person cannot be found by id"),
