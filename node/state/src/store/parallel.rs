@@ -15,8 +15,10 @@ const QUEUE_CAPACITY: usize = 64;
 const THREADS: usize = 32;
 /// Fewer reads are not worth waking other threads.
 const MIN_PARALLEL_READS: usize = 4;
-/// A read that takes longer has waited for the disk. A quicker one costs less than waking a thread for it.
+/// Reads that take longer on average wait for the disk. A quicker one costs less than waking a thread for it.
 const QUICK_READ: Duration = Duration::from_micros(100);
+/// The time that reads may take beyond that, because the processor's caches are cold, or it has other work.
+const SLACK: Duration = Duration::from_micros(300);
 
 type Job = Box<dyn FnOnce() + Send>;
 
@@ -36,12 +38,12 @@ pub(crate) fn read_in_parallel<A: Clone + Send + 'static, B: Send + 'static>(
     read: impl Fn(&A) -> B + Clone + Send + 'static,
 ) -> Vec<B> {
     let mut found = Vec::with_capacity(items.len());
-    let mut started = Instant::now();
+    let mut deadline = Instant::now() + SLACK;
     for item in items {
         found.push(read(item));
         let rest = &items[found.len()..];
-        let ended = Instant::now();
-        let has_waited = ended - std::mem::replace(&mut started, ended) > QUICK_READ;
+        deadline += QUICK_READ;
+        let has_waited = Instant::now() > deadline;
         if has_waited && rest.len() >= MIN_PARALLEL_READS && !host::is_simulated() && !WORKERS.is_empty() {
             found.extend(read_in_pool(rest, read));
             break;
