@@ -202,7 +202,7 @@ impl Config {
             return Ok(());
         }
         let what = tr!(
-            "and {}MiB for the program and its buffers are more than the {}MiB that the machine or the cgroup allows",
+            "leaves the program less than {}MiB of the {}MiB that the machine or the cgroup allows",
             memory::OVERHEAD_BYTES >> 20,
             allowed >> 20
         );

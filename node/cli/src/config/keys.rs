@@ -102,7 +102,7 @@ pub const KEYS: &[Key] = keys! {
     "raft.log_chunk": ValueKind::Size, Some("64MiB");
     /// Memory for the index of the state on disk
     "state.store_cache": ValueKind::Size, Some("32MiB");
-    /// Memory of the node, at least 2GiB; the records that are used least are read from disk [default: half of
+    /// Memory of the node, best from 2GiB; the records that are used least are read from disk [default: half of
     /// what the machine or the cgroup allows]
     "state.memory": ValueKind::Size, None;
     /// Number of transactions after which the state is written to disk; a restart applies later ones again
