@@ -3,7 +3,7 @@
 use std::fs::read_to_string;
 use std::path::Path;
 
-/// The memory that a node may take beyond `state.memory`, however small that is.
+/// The memory for the program and its buffers, which a small `state.memory` does not cover.
 pub const OVERHEAD_BYTES: u64 = 256 << 20;
 
 /// From this `state.memory` on, the half that records leave free has room for all that.
