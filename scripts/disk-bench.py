@@ -14,17 +14,11 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
+from families import BATCH, GIVING, HOSPITALS, add_families, person, start_scheme
 from local_node import Json, LocalNode, event
 
-GIVING, RECEIVING = "320500", "410100"
-HOSPITALS = [f"H410100{number:05}" for number in range(1, 501)]
 MONTHS = 3
 CONNECTIONS = 64
-
-
-def person(family: int, member: int) -> str:
-    """Member 0 gives, member 1 receives, and member 2 is not in the ledger."""
-    return f"{family:08x}-0000-4000-8000-{member:012x}"
 
 
 def check_aided(result: Json) -> None:
@@ -64,26 +58,12 @@ class Ledger(LocalNode):
         await self.grant(GIVING[:2], [random.choice(self.relations)])
 
 
-async def start_scheme(ledger: Ledger) -> None:
-    await ledger.start_scheme([GIVING, RECEIVING])
-    hospital = {"kind": "INSTITUTION_KIND_HOSPITAL", "area": RECEIVING, "wallet_open": True}
-    await ledger.send(
-        {"province": RECEIVING[:2]}, "register_institution", [hospital | {"institution": code} for code in HOSPITALS]
-    )
-
-
 async def populate(ledger: Ledger, families: int) -> None:
-    """Relatives are stored apart, and each family has one payment a month on average."""
-    groups = [range(first, min(first + 1000, families)) for first in range(0, families, 1000)]
-    for group in groups:
-        for member, area, insurance in (0, GIVING, "INSURANCE_EMPLOYEE"), (1, RECEIVING, "INSURANCE_RESIDENT"):
-            persons = [{"person": person(family, member), "area": area, "insurance": insurance} for family in group]
-            await ledger.send({"agency": area}, "enrol_person", persons)
-        ledger.relations += await ledger.bind(GIVING[:2], [(person(family, 0), person(family, 1)) for family in group])
-        await ledger.grant(GIVING[:2], ledger.relations[group.start :])
+    """Each family has one payment a month on average."""
+    ledger.relations = await add_families(ledger, families)
     for _ in range(MONTHS):
-        for group in groups:
-            await ledger.pay(len(group))
+        for first in range(0, families, BATCH):
+            await ledger.pay(min(BATCH, families - first))
         await ledger.advance(30)
     # Ticks forget the old requests.
     applied = None

@@ -15,19 +15,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from families import BATCH, HOSPITALS, add_families, person, start_scheme
 from local_node import Authority, LocalNode, cpu_seconds
 
-GIVING, RECEIVING = "320500", "410100"
-HOSPITALS = [f"H410100{number:05}" for number in range(1, 501)]
 BILLS_PER_FAMILY = 3
-BATCH = 1000
 
 Figures = dict[str, list[float]]
-
-
-def person(family: int, member: int) -> str:
-    """Member 0 gives, and member 1 receives."""
-    return f"{family:08x}-0000-4000-8000-{member:012x}"
 
 
 def peak_mib(pid: int) -> float:
@@ -41,22 +34,6 @@ def wait_until_idle(pid: int) -> None:
     while (now := cpu_seconds(pid)) - before > 0.02:
         before = now
         time.sleep(0.5)
-
-
-async def add_families(ledger: LocalNode, count: int) -> None:
-    await ledger.start_scheme([GIVING, RECEIVING])
-    hospital = {"kind": "INSTITUTION_KIND_HOSPITAL", "area": RECEIVING, "wallet_open": True}
-    await ledger.send(
-        {"province": RECEIVING[:2]}, "register_institution", [hospital | {"institution": code} for code in HOSPITALS]
-    )
-    for first in range(0, count, BATCH):
-        families = range(first, min(count, first + BATCH))
-        for member, (area, insurance) in enumerate([(GIVING, "EMPLOYEE"), (RECEIVING, "RESIDENT")]):
-            terms = {"area": area, "insurance": f"INSURANCE_{insurance}"}
-            persons = [terms | {"person": person(family, member)} for family in families]
-            await ledger.send({"agency": area}, "enrol_person", persons)
-        relations = await ledger.bind(GIVING[:2], [(person(family, 0), person(family, 1)) for family in families])
-        await ledger.grant(GIVING[:2], relations)
 
 
 async def add_bills(ledger: LocalNode, numbers: range, families: int) -> None:
@@ -106,6 +83,7 @@ async def measure(ledger: LocalNode, families: int, rounds: int) -> Figures:
     figures: Figures = defaultdict(list)
     bills = BILLS_PER_FAMILY * families
     with ledger.running("first", ["--new"], {}) as pid:
+        await start_scheme(ledger)
         await add_families(ledger, families)
         await add_bills(ledger, range(bills // 10), families)
         read_empty_feed(ledger, pid, figures, "after a tenth of the bills")
