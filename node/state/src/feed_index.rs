@@ -10,7 +10,7 @@
 
 mod span;
 
-use crate::journal::decision::Decision;
+use crate::journal::decision::{Decision, TRANSACTIONS_PER_LOCK};
 use crate::{Gap, State, files};
 use host::fault::Fault;
 use ledger::query::feed::{self, Provinces};
@@ -204,10 +204,16 @@ impl State {
         let mut decisions = Vec::new();
         let mut last_entry = 0;
         for record in page.entries.iter().take_while(|record| record.index < end) {
-            let index_entry = |ledger: &ledger::State, decision: &Decision<'_>| {
-                (decision.context.position, provinces_of(ledger, decision))
-            };
-            decisions.extend(self.map_decisions(record, None, index_entry)?);
+            // One read at a time, so that payments keep the disk and the threads that read in parallel.
+            for step in record.decisions()?.chunks(TRANSACTIONS_PER_LOCK) {
+                let done_before = decisions.len();
+                self.read_blocking(|reader| {
+                    for decision in &step[decisions.len() - done_before..] {
+                        let provinces = provinces_of(reader, decision);
+                        decisions.push((decision.context.position, provinces));
+                    }
+                })?;
+            }
             last_entry = record.index;
         }
         index.spans.lock().open.get_or_insert_with(|| Span::beginning_at(from)).extend(

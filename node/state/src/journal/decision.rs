@@ -8,7 +8,7 @@ use ledger::{Answer, Stamp, Transaction};
 
 /// The transactions that are visited under one read lock of the state. No entry is applied meanwhile, and
 /// their records may have to be read from disk.
-const TRANSACTIONS_PER_LOCK: usize = 64;
+pub(crate) const TRANSACTIONS_PER_LOCK: usize = 64;
 
 /// A transaction of the journal with its answer.
 pub struct Decision<'a> {
@@ -16,6 +16,21 @@ pub struct Decision<'a> {
     pub answer: &'a Answer,
     /// Its position, its time and its caller.
     pub context: EventContext,
+}
+
+impl JournalRecord {
+    /// Its decisions, without the answers that only repeat an earlier one. Fails if it cannot be decoded.
+    pub(crate) fn decisions(&self) -> Result<Vec<Decision<'_>>, Fault> {
+        let undecodable = |error| Fault::undecodable(format!("journal entry {}", self.index), error);
+        let (_, transactions) = self.batch.content().map_err(undecodable)?;
+        let times = feed::times(&self.answers, Stamp(self.stamp));
+        let decisions =
+            transactions.iter().zip(&self.answers).zip(times).map(|((transaction, answer), at)| {
+                let context = EventContext { position: answer.position, at, caller: transaction.caller };
+                Decision { transaction, answer, context }
+            });
+        Ok(decisions.filter(|decision| !decision.answer.repeated).collect())
+    }
 }
 
 impl State {
@@ -34,21 +49,10 @@ impl State {
         if wanted.as_ref().is_some_and(Vec::is_empty) {
             return Ok(Vec::new());
         }
-        let undecodable = |error| Fault::undecodable(format!("journal entry {}", record.index), error);
-        let (_, transactions) = record.batch.content().map_err(undecodable)?;
-        let times = feed::times(&record.answers, Stamp(record.stamp));
-        let decisions =
-            transactions.iter().zip(&record.answers).zip(times).map(|((transaction, answer), at)| {
-                let context = EventContext { position: answer.position, at, caller: transaction.caller };
-                Decision { transaction, answer, context }
-            });
-        let is_wanted = |answer: &Answer| {
-            !answer.repeated
-                && wanted
-                    .as_ref()
-                    .is_none_or(|offsets| offsets.binary_search(&answer.position.offset).is_ok())
-        };
-        let decisions: Vec<_> = decisions.filter(|decision| is_wanted(decision.answer)).collect();
+        let mut decisions = record.decisions()?;
+        if let Some(offsets) = wanted {
+            decisions.retain(|decision| offsets.binary_search(&decision.answer.position.offset).is_ok());
+        }
 
         let mut converted = Vec::with_capacity(decisions.len());
         for step in decisions.chunks(TRANSACTIONS_PER_LOCK) {
