@@ -60,6 +60,7 @@ mod store;
 mod tests;
 
 pub use apply::decisions::Decisions;
+pub use feed_index::Unindexed;
 pub use inner::DIGEST_HISTORY_LEN;
 pub use journal::decision::Decision;
 pub use journal::retention::BackfillGap;

@@ -277,7 +277,9 @@ async fn a_feed_reads_only_the_records_of_its_own_events_and_misses_none() {
 
     let (unindexed, reads) = read_feeds().await;
     assert!(reads[0] > 5 && unindexed.iter().all(|events| !events.is_empty()), "{reads:?}");
-    while ledger.cluster.node.state().extend_feed_index().expect("the index is extended") {}
+    for kind in [state::Unindexed::New, state::Unindexed::Backlog] {
+        while ledger.cluster.node.state().extend_feed_index(kind).expect("the index is extended") {}
+    }
     let (indexed, reads) = read_feeds().await;
     assert!(indexed == unindexed, "the index has changed a feed");
     // The newest entries register a pharmacy, and are not indexed.

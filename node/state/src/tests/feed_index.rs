@@ -1,6 +1,7 @@
 //! The index of feeds, with its files intact, damaged and lost.
 
 use super::*;
+use crate::Unindexed;
 use ledger::query::feed::Provinces;
 use ledger::{Position, Province};
 
@@ -9,7 +10,9 @@ fn province(code: u8) -> Provinces {
 }
 
 fn extend(state: &State) {
-    while state.extend_feed_index().expect("the index is extended") {}
+    for kind in [Unindexed::New, Unindexed::Backlog] {
+        while state.extend_feed_index(kind).expect("the index is extended") {}
+    }
 }
 
 /// The decisions that a feed of these provinces looks at, and the last entry that it reads.
@@ -55,10 +58,23 @@ fn a_lost_or_damaged_file_hides_no_decision_and_is_made_again() {
         copy_dir(root.path(), copy.path());
         std::fs::write(copy.path().join("feed").join(name), damaged).expect("written");
         let state = State::open(copy.path(), small_settings()).expect("open");
-        state.extend_feed_index().expect("the folder is listed");
+        state.extend_feed_index(Unindexed::New).expect("the folder is listed");
         let (meanwhile, _) = visited(&state, province(41));
         assert!(henan.0.iter().all(|position| meanwhile.contains(position)));
         extend(&state);
         assert_eq!(visited(&state, province(41)), henan);
     }
+}
+
+#[test]
+fn new_entries_are_indexed_before_the_backlog() {
+    let log = TestLog::random(1, Shape { entries: 200, persons: 200, steps: 8 });
+    let (_root, state) = replayed(&log, 100);
+    assert!(!state.extend_feed_index(Unindexed::New).expect("the folder is listed"));
+    log.replay(&state, 200).expect("apply");
+    while state.extend_feed_index(Unindexed::New).expect("the index is extended") {}
+    let is_indexed = |index| state.inner.feed_index.offsets(index, province(41)).is_some();
+    assert!((101..=200).all(is_indexed) && !(1..=100).any(is_indexed));
+    extend(&state);
+    assert!((1..=200).all(is_indexed));
 }
