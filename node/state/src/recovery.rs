@@ -188,7 +188,7 @@ pub(crate) fn build_generation(
         // Hard links are much faster than a copy, but a single file has none.
         Some((applied, mut source)) => match source.parts() {
             Some(parts) => store.adopt(parts, &applied, steps)?,
-            None => store.fill(&applied, |visit| source.for_each(visit), steps)?,
+            None => store.fill(&applied, |visit| source.for_each(visit), settings)?,
         },
         None => {
             let mut checkpoint = store.begin_checkpoint(&Manifest::default(), &Applied::default())?;

@@ -23,7 +23,7 @@ pub(crate) use file_set::MAX_SMALL_FILES;
 pub(crate) use file_set::file_name;
 pub(crate) use page::{Page, PartLocation, Row};
 pub(crate) use repair::DamagedPart;
-pub(crate) use writer::{PartWriter, RowChange, Trailers, decompress_part};
+pub(crate) use writer::{PartWriter, RowChange, Trailers, compress_part, decompress_part};
 
 use crate::files::sync_tree;
 use crate::repair::Repairs;

@@ -3,18 +3,38 @@
 use super::{Manifest, Store, StoreHead, page_row};
 use crate::files::with_checksum;
 use crate::miss::{OnMiss, overlap, retry_blocking};
-use crate::store::parts::{PartVisitor, PartWriter, Parts, TRAILER_NAME, Trailers};
-use crate::{Applied, Steps};
+use crate::store::parallel::run_jobs;
+use crate::store::parts::{PartVisitor, PartWriter, Parts, TRAILER_NAME, Trailers, compress_part};
+use crate::{Applied, StateSettings, Steps};
 use host::fault::Fault;
 use ledger::codec;
+use ledger::digest::Digest;
 use ledger::state::{LEDGER_TABLE, Part};
 use std::ops::ControlFlow;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// One compaction may write this number of bytes, plus twice the size of the checkpoint before it.
 const BASE_COMPACTION_BYTES: u64 = 256 << 20;
 /// The number of parts whose evicted records are read at a time.
 const PARTS_PER_READ: usize = 32;
+/// The size of the parts that a restore compresses at a time.
+const BYTES_PER_BATCH: usize = 4 << 20;
+
+/// The name of a part, and its bytes.
+type NamedBytes = (Vec<u8>, Vec<u8>);
+
+/// What has to be computed before a part can be written.
+struct PackedPart {
+    digest: Digest,
+    compressed: Option<Vec<u8>>,
+}
+
+impl PackedPart {
+    fn new(name: &[u8], bytes: &[u8], is_compressed: bool) -> PackedPart {
+        let compressed = if is_compressed { compress_part(bytes) } else { None };
+        PackedPart { digest: Digest::of(name, bytes), compressed }
+    }
+}
 
 /// A checkpoint that is being written.
 pub(crate) struct CheckpointWriter<'a> {
@@ -43,19 +63,31 @@ impl Store {
         &self,
         applied: &Applied,
         source: impl FnOnce(PartVisitor<'_>) -> Result<(), Fault>,
-        steps: &Steps,
+        settings: &StateSettings,
     ) -> Result<Manifest, Fault> {
+        let steps = &settings.steps;
         let mut open = Some(self.begin_checkpoint(&Manifest::default(), applied)?);
-        source(&mut |name, bytes| {
+        let mut write = |parts: Vec<NamedBytes>| {
             if let Some(full) = open.take_if(|checkpoint| checkpoint.writer.is_full()) {
                 let is_compressed = full.is_compressed;
-                let next = open.insert(self.begin_checkpoint(&full.finish(steps)?, applied)?);
-                if is_compressed {
-                    next.compress()?;
-                }
+                let next = self.begin_checkpoint(&full.finish(steps)?, applied)?;
+                open = Some(CheckpointWriter { is_compressed, ..next });
             }
-            open.as_mut().expect("the writer is open until it is finished").write_part(name, Some(bytes))
+            let checkpoint = open.as_mut().expect("the writer is open until it is finished");
+            checkpoint.write_in_parallel(&parts, settings.scan_threads)
+        };
+        let (mut waiting, mut waiting_bytes) = (Vec::new(), 0);
+        source(&mut |name, bytes| {
+            waiting.push((name.to_vec(), bytes.to_vec()));
+            waiting_bytes += bytes.len();
+            // The ledger's own record says whether the parts after it are compressed.
+            if waiting_bytes >= BYTES_PER_BATCH || name == [LEDGER_TABLE] {
+                waiting_bytes = 0;
+                write(std::mem::take(&mut waiting))?;
+            }
+            Ok(())
         })?;
+        write(waiting)?;
         open.expect("the writer is open until it is finished").finish(steps)
     }
 
@@ -111,16 +143,27 @@ impl CheckpointWriter<'_> {
     /// Writes a part, or removes it if there are no bytes. The ledger's root record must be written first.
     pub(crate) fn write_part(&mut self, name: &[u8], bytes: Option<&[u8]>) -> Result<(), Fault> {
         let Some(bytes) = bytes else { return self.writer.remove(name) };
-        self.writer.write_part(name, bytes, self.manifest.applied.index())?;
-        if name == [LEDGER_TABLE] && allows_compression(bytes) {
-            self.compress()?;
-        }
-        Ok(())
+        self.append(name, bytes, PackedPart::new(name, bytes, self.is_compressed))
     }
 
-    fn compress(&mut self) -> Result<(), Fault> {
-        self.is_compressed = true;
-        self.writer.enable_compression()
+    /// Like [`Self::write_part`], but this many threads compress and hash the parts.
+    fn write_in_parallel(&mut self, parts: &[NamedBytes], threads: usize) -> Result<(), Fault> {
+        let is_compressed = self.is_compressed;
+        let packed: Vec<OnceLock<PackedPart>> = parts.iter().map(|_| OnceLock::new()).collect();
+        run_jobs(parts.len(), threads, |position| {
+            let (name, bytes) = &parts[position];
+            packed[position].get_or_init(|| PackedPart::new(name, bytes, is_compressed));
+            Ok(())
+        })?;
+        parts.iter().zip(packed).try_for_each(|((name, bytes), packed)| {
+            self.append(name, bytes, packed.into_inner().expect("each job has run"))
+        })
+    }
+
+    fn append(&mut self, name: &[u8], bytes: &[u8], packed: PackedPart) -> Result<(), Fault> {
+        self.is_compressed |= name == [LEDGER_TABLE] && allows_compression(bytes);
+        let stored = packed.compressed.as_deref().unwrap_or(bytes);
+        self.writer.write_stored_part(name, stored, packed.digest, self.manifest.applied.index())
     }
 
     /// Makes the checkpoint durable and current. Then removes files without live parts.

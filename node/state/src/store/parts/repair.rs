@@ -81,7 +81,7 @@ impl Parts {
     ) -> Result<bool, Fault> {
         // One of the two nodes may have the part compressed, and the other one not.
         let plain = decompress_part(stored.to_vec()).unwrap_or_default();
-        for encoding in [stored, &plain, &compress_part(&plain)] {
+        for encoding in [stored, &plain, &compress_part(&plain).unwrap_or_default()] {
             if encoding.len() == location.length as usize && verify_part(name, encoding, location.digest) {
                 return self.files.overwrite(location.file, location.offset, encoding);
             }

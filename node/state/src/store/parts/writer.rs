@@ -47,9 +47,17 @@ pub(crate) fn decompress_part(stored: Vec<u8>) -> Option<Vec<u8>> {
     DECOMPRESSOR.with_borrow_mut(|decompressor| decompressor.decompress(&stored, length)).ok()
 }
 
-/// The compressed form of a part.
-pub(super) fn compress_part(bytes: &[u8]) -> Vec<u8> {
-    zstd::bulk::compress(bytes, ZSTD_LEVEL).unwrap_or_default()
+/// The compressed form of a part, unless it is no shorter.
+pub(crate) fn compress_part(bytes: &[u8]) -> Option<Vec<u8>> {
+    thread_local! {
+        static COMPRESSOR: RefCell<Compressor<'static>> =
+            RefCell::new(Compressor::new(ZSTD_LEVEL).expect("zstd has this level"));
+    }
+    if !(MIN_BYTES_TO_COMPRESS..=codec::MAX_VALUE_BYTES).contains(&bytes.len()) {
+        return None;
+    }
+    let compressed = COMPRESSOR.with_borrow_mut(|compressor| compressor.compress(bytes));
+    compressed.ok().filter(|compressed| compressed.len() < bytes.len())
 }
 
 /// A file of parts that is being written.
@@ -57,7 +65,6 @@ pub(crate) struct PartWriter {
     old: Arc<Parts>,
     number: u64,
     writer: BlockWriter,
-    compressor: Option<Compressor<'static>>,
     changes: Vec<RowChange>,
 }
 
@@ -79,14 +86,7 @@ impl PartWriter {
     pub(crate) fn create(old: Arc<Parts>, number: u64) -> Result<PartWriter, Fault> {
         let path = old.files.path(number).with_extension("tmp");
         let writer = BlockWriter::create(&path, PARTS_MAGIC, &codec::encode(&number), Layout::Seekable)?;
-        Ok(PartWriter { old, number, writer, compressor: None, changes: Vec::new() })
-    }
-
-    /// Compresses the parts from here on.
-    pub(crate) fn enable_compression(&mut self) -> Result<(), Fault> {
-        self.compressor =
-            Some(Compressor::new(ZSTD_LEVEL).map_err(|e| Fault::io("start zstd", &self.old.dir, e))?);
-        Ok(())
+        Ok(PartWriter { old, number, writer, changes: Vec::new() })
     }
 
     /// The size of the file so far.
@@ -99,23 +99,7 @@ impl PartWriter {
         self.bytes() >= MAX_FILE_BYTES || self.changes.len() >= MAX_PARTS_PER_FILE
     }
 
-    /// Writes a part that has not changed after this log index.
-    pub(crate) fn write_part(&mut self, name: &[u8], bytes: &[u8], changed_at: u64) -> Result<(), Fault> {
-        let mut compressed = None;
-        if let Some(compressor) = &mut self.compressor
-            && (MIN_BYTES_TO_COMPRESS..=codec::MAX_VALUE_BYTES).contains(&bytes.len())
-        {
-            let result = compressor.compress(bytes);
-            compressed = Some(result.map_err(|e| Fault::io("compress part", &self.old.dir, e))?);
-        }
-        let stored = match &compressed {
-            Some(compressed) if compressed.len() < bytes.len() => compressed,
-            _ => bytes,
-        };
-        self.write_stored_part(name, stored, Digest::of(name, bytes), changed_at)
-    }
-
-    /// Writes a part that is already in its stored form, which may be compressed.
+    /// Writes a part in its stored form, which may be compressed. It has not changed after `changed_at`.
     pub(crate) fn write_stored_part(
         &mut self,
         name: &[u8],
