@@ -53,6 +53,7 @@ import { get, request } from '../server.js';
 /** Who is signed in. `office` is an area, a province or `national`, and `inbox` the number of items to approve. */
 export const me = {
   login: '', name: '', office: '', roles: /** @type {string[]} */ ([]), desk: '', has_person_key: false, inbox: 0,
+  has_approver: true, has_provincial_approver: true,
 };
 
 /** @param {...string} roles True if whoever is signed in has one of them. */

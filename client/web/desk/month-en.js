@@ -71,7 +71,7 @@ export const en = {
     paid: 'Paid', outstanding: 'Outstanding', received: 'Received', awaited: 'Awaited', unconfirmed: 'Not yet confirmed',
     toPayee: 'To the payee', toFund: 'Back to the fund', leftToPayee: 'Left for the payee', leftToFund: 'Left for the fund',
     payable: 'Payable', receivable: 'Receivable', confirmed: 'Lines it has confirmed', disputed: 'Lines ever disputed',
-    state: 'State', actions: 'Actions', total: 'Total',
+    reference: "Bank's reference", state: 'State', actions: 'Actions', total: 'Total',
   },
   download: {
     statement: 'Download the statement', order: 'Download the payment order', all: 'Download all files, with csv',
@@ -90,12 +90,12 @@ export const en = {
       'Do not pay aid again that the insurance platform has paid with their claims.',
   },
   ask: {
-    transfers: "Give the bank's reference of each transfer. A province without one is left out.",
+    transfers: 'A province without a reference is left out.',
     paid: 'Amount paid, in yuan', 'paid.hint': 'For a part payment, enter what was paid. It goes to the prepayment fund first.',
     'paid.most': 'At most the outstanding {amount} yuan can be paid.',
     recalled: 'Amount to recall, in yuan', 'recalled.hint': 'All that was paid, or a part of it.',
     'recalled.most': 'At most the {amount} yuan that were paid can be recalled.',
-    reference: "Bank's reference", 'reference.hint': "It stays at the desk as the item's note. The ledger does not store it.",
+    reference: "Bank's reference", 'reference.amount': "This is an amount. Give the reference on the bank's receipt.",
     reason: 'Reason',
     checking: 'Checking with the ledger. Many lines take a while…', disputed: '{count} of them {count:was|were} disputed.',
     whole: 'When the bank has paid, mark the {count} {count:line|lines} that both sides have confirmed as paid in full: {amount} yuan.',
@@ -104,7 +104,7 @@ export const en = {
     disputed: 'This leaves out {count} disputed {count:line|lines}. Confirm {count:it by itself|each by itself}.',
     unconfirmed: 'This leaves out {count} {count:line|lines} that not both sides have confirmed.',
     held: 'This leaves out {count} {count:line|lines} in other open items.',
-    later: 'An item takes 2,000 lines at most. Go on with the other {count} after this one.',
+    later: 'An item takes {most} lines at most. Go on with the other {count} after this one.',
   },
   effect: {
     confirm: 'The province confirms that {count} clearing {count:line has|lines have} the right amount.',

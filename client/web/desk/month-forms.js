@@ -4,12 +4,13 @@ import { byProvince, totalOf } from '../lines.js';
 import { answer } from '../parts.js';
 import { count, fen, t, word, yuan } from '../words.js';
 import { me } from './api.js';
+import { approvedForm } from './approval.js';
 import { amountField, choiceField, fileField, Mistake, noteField } from './fields.js';
 import { ALL, allows, between, coveredBy } from './month-book.js';
 import { monthLink, monthWords } from './month-calendar.js';
 import { groupName, lineName } from './month-tables.js';
+import { referenceField, transfersField } from './month-transfers.js';
 import { go } from './orders.js';
-import { workForm } from './work.js';
 
 /** @typedef {import('./month-book.js').Line} Line */
 /** @typedef {import('./month-book.js').Action} Action */
@@ -40,15 +41,15 @@ function limitedAmount(name, most) {
   } };
 }
 
-const referenceField = () => noteField({ label: t('ask.reference'), hint: t('ask.reference.hint'), isOptional: false });
 const reasonField = () => choiceField({ name: 'reason', label: t('ask.reason'),
   options: REASONS.map(value => ({ value, label: word('dispute', value, {}) })) });
 
-/** @type {Record<Action, (single?: Line) => Plan>} Only confirmations and whole payments take more than a single line. */
+/** @type {Record<Action, (single: Line|undefined, batch: Line[]) => Plan>} Only confirmations and whole payments take more than a single line. */
 const PLANS = {
   confirm: () => ({ type: 'confirm_clearing', fields: [], values: line => ({ amount: plainYuan(line.amount) }) }),
-  pay: single => ({
-    type: 'pay_clearing', fields: [!!single && limitedAmount('paid', single.outstanding), referenceField()],
+  pay: (single, batch) => ({
+    type: 'pay_clearing',
+    fields: single ? [limitedAmount('paid', single.outstanding), referenceField(single)] : [transfersField(batch)],
     values: (line, { amount }) => ({ amount: amount || plainYuan(line.outstanding) }),
   }),
   dispute: () => ({
@@ -83,32 +84,14 @@ function omissions(action, all, covered, batch) {
     later: covered.length - batch.length,
   };
   return Object.entries(numbers).filter(([, number]) => number > 0)
-    .map(([cause, number]) => t(`omitted.${cause}`, { count: count(number) }));
+    .map(([cause, number]) => t(`omitted.${cause}`, { count: count(number), most: count(MAX_STEPS) }));
 }
 
-/**
- * Each province is paid by a transfer of its own. Those without a reference are left out.
- * @type {(lines: Line[], pay: (lines: Line[], typed: Values) => object[]) => Partial<import('./work.js').Work>}
- */
-function transfers(lines, pay) {
-  const groups = byProvince(lines, me.office).map(group => ({ ...group, name: `reference-${group.province}` }));
-  /** @param {Values} typed */
-  function paid(typed) {
-    const found = groups.filter(({ name }) => typed[name]);
-    if (!found.length) throw new Mistake(groups[0].name, t('form.empty', { label: t('ask.reference') }));
-    return found;
-  }
-  return {
-    fields: [h('p.muted', t('ask.transfers')), ...groups.map(group => noteField({ name: group.name, hint: '', isOptional: false, mayBeEmpty: true,
-      label: `${groupName(group)} ${t('entry.amount', { amount: yuan(totalOf(group.lines).outstanding) })}` }))],
-    transactions: typed => pay(paid(typed).flatMap(group => group.lines), typed),
-    references: typed => Object.fromEntries(paid(typed).map(({ province, name }) => [province, typed[name]])),
-  };
-}
-
-/** @type {(line: Line) => string} */
-const lineWords = ({ amount, paid, outstanding }) =>
-  t('month.line', { amount: yuan(amount), paid: yuan(paid), outstanding: yuan(outstanding) });
+/** @type {(action: Action, line: Line) => string[]} */
+const lineWords = (action, { amount, paid, outstanding, toPayee, toFund }) => [
+  t('month.line', { amount: yuan(amount), paid: yuan(paid), outstanding: yuan(outstanding) }),
+  ...action === 'pay' && toFund > 0 ? [t('effect.pay.fund', { toPayee: yuan(toPayee), toFund: yuan(toFund) })] : [],
+];
 
 /** @type {(month: string, subject: string, back: string, ...rest: unknown[]) => Element} */
 const formPage = (month, subject, back, ...rest) => h('div.month.acting',
@@ -116,8 +99,8 @@ const formPage = (month, subject, back, ...rest) => h('div.month.acting',
 
 /** @param {import('./work.js').Work} work The form, with the focus on its first field. Checking many lines takes a while. */
 function focusedForm(work) {
-  const panel = workForm(work);
-  panel.append(h('p.checking', t('ask.checking')));
+  const panel = approvedForm(work);
+  panel.querySelector('form')?.after(h('p.checking', t('ask.checking')));
   panel.querySelector('input')?.setAttribute('data-focus', '');
   return panel;
 }
@@ -140,17 +123,20 @@ export function actionPage({ month, lines }, action, payer, payee) {
   if (covered.length === 0) return formPage(month, subject, back, h('p', t('month.nothing')));
 
   const batch = firstBatch(covered);
-  const { type, fields, values } = PLANS[action](single);
-  /** @type {(some: Line[], typed: Values) => object[]} */
-  const transactions = (some, typed) => some.map(line => ({ [type]: { month, payer: line.payer, payee: line.payee, ...values(line, typed) } }));
-  const intro = single ? [lineWords(single)] : omissions(action, all, covered, batch);
-  if (!single && action === 'pay') intro.unshift(t('ask.whole', { count: count(batch.length), amount: yuan(totalOf(batch).outstanding) }));
+  const { type, fields, values } = PLANS[action](single, batch);
+  /** @param {Values} typed A payment leaves out the provinces without a reference. */
+  const transactions = typed => batch.filter(line => action !== 'pay' || typed.references[line.payee.slice(0, 2)])
+    .map(line => ({ [type]: { month, payer: line.payer, payee: line.payee, ...values(line, typed) } }));
+  const intro = single ? lineWords(action, single) : omissions(action, all, covered, batch);
+  if (!single && action === 'pay') {
+    if (byProvince(batch, me.office).length > 1) intro.unshift(t('ask.transfers'));
+    intro.unshift(t('ask.whole', { count: count(batch.length), amount: yuan(totalOf(batch).outstanding) }));
+  }
   const disputed = batch.filter(line => line.disputes.length > 0).length;
   if (!single && disputed) intro.push(t('ask.disputed', { count: count(disputed) }));
   return formPage(month, subject, back, focusedForm({
     key: action, title: t(`act.${action}`), intro: intro.join(t('reader.gap')) || undefined, fields, fieldOf: FIELD_OF,
-    close: () => go(back), transactions: typed => transactions(batch, typed),
-    ...action === 'pay' && payee === ALL && transfers(batch, transactions),
+    close: () => go(back), transactions, references: typed => typed.references,
   }));
 }
 

@@ -22,6 +22,7 @@ import { eventsOf, fieldsOf, refusalOf, typeOf } from './steps.js';
  * @property {number} toFund The part of a payment that goes back to the prepayment fund, as the ledger divides it.
  * @property {number} toPayee
  * @property {number} left What the payer owes afterwards.
+ * @property {string} reference The bank's, of a payment.
  * @property {string} remark The reason of a dispute, and the case number.
  * @property {string} refusal Empty unless it was refused or left out, or would be.
  */
@@ -33,8 +34,8 @@ const ACTION_OF = {
 /** The most lines that are in view at once. More are behind a summary. */
 const SHOWN_LINES = 12;
 
-/** @type {(step: import('./api.js').Step) => Entry} */
-function entryOf(step) {
+/** @type {(step: import('./api.js').Step, item: Item) => Entry} */
+function entryOf(step, { references, note = '' }) {
   const { payer, payee, amount: text = '0.00', reason, file } = fieldsOf(step);
   /** @type {Partial<Api.ClearingPaid & Api.ClearingRecalled>[]} */
   const [event = {}] = [...eventsOf(step, 'clearing_paid'), ...eventsOf(step, 'clearing_recalled')];
@@ -46,14 +47,18 @@ function entryOf(step) {
   return {
     action: action === 'recall' && amount === 0 ? 'withdraw' : action,
     payer, payee, amount, isDivided: !!event.refilled, toFund, toPayee: amount - toFund, left: fen(event.outstanding || '0.00'),
+    reference: action === 'pay' ? references[payee.slice(0, 2)] || note : '',
     remark: [reason && word('dispute', reason, {}), number && t('entry.file', { file: number })].filter(Boolean).join(t('comma')),
     refusal: refused ? refusalWords(refused) : '',
   };
 }
 
+/** @param {Item} item */
+const entriesOf = item => item.steps.map(step => entryOf(step, item));
+
 /** @param {Item} item Its entries by action. The pages make items with one action, but the desk takes any mixture. */
 function partsOf(item) {
-  const entries = item.steps.map(entryOf);
+  const entries = entriesOf(item);
   return [...new Set(entries.map(entry => entry.action))]
     .map(action => ({ action, entries: entries.filter(entry => entry.action === action) }));
 }
@@ -82,27 +87,33 @@ function sentencesOf(action, entries) {
 /** @type {(action: string, entries: Entry[], office: string) => Element} The totals by province, as the sheets have them. */
 function totals(action, entries, office) {
   const columns = columnsOf(action, entries);
-  /** @type {(name: string, own: Entry[]) => Element} */
-  const row = (name, own) => h('tr', h('td', name), h('td.number', count(own.length)), columns.map(column => figureCell(sum(own, column))));
+  const isPayment = action === 'pay';
+  /** @type {(name: string, own: Entry[], reference?: string) => Element} */
+  const row = (name, own, reference) => h('tr', h('td', name), h('td.number', count(own.length)),
+    columns.map(column => figureCell(sum(own, column))), isPayment && h('td.reference', reference));
   const groups = byProvince(entries, office);
   // Payables and receivables are never added to each other.
   const sums = DIRECTIONS.filter(direction => groups.filter(group => group.direction === direction).length > 1).map(direction =>
     row(t(`group.total.${direction}`), entries.filter(entry => directionOf(entry, office) === direction)));
-  return h('table.figures.totals', headings('province', ['lines', ...columns]),
-    h('tbody', groups.map(group => row(groupName(group), group.lines))), sums.length > 0 && h('tfoot', sums));
+  return h('table.figures.totals', headings('province', ['lines', ...columns], isPayment && 'reference'),
+    h('tbody', groups.map(group => row(groupName(group), group.lines, group.lines[0].reference))), sums.length > 0 && h('tfoot', sums));
 }
 
 /** @type {(action: string, entries: Entry[]) => Element} Every line, exactly as it is sent. */
 function lines(action, entries) {
   const columns = columnsOf(action, entries);
-  const table = h('table.figures', headings('line', columns), h('tbody', entries.map(entry => h('tr',
-    h('td.parties', lineName(entry), entry.remark && h('p', entry.remark)), columns.map(column => figureCell(entry[column]))))));
+  // The references of several lines are in their totals.
+  const hasReference = action === 'pay' && entries.length === 1;
+  const rows = entries.map(entry => h('tr', h('td.parties', lineName(entry), entry.remark && h('p', entry.remark)),
+    columns.map(column => figureCell(entry[column])), hasReference && h('td.reference', entry.reference)));
+  const table = h('table.figures', headings('line', columns, hasReference && 'reference'), h('tbody', rows));
   return entries.length <= SHOWN_LINES ? table : h('details', h('summary', t('entry.all', { count: count(entries.length) })), table);
 }
 
 /** @param {Entry[]} entries Those that the ledger has refused. They count in no total. */
 const refusedList = entries => entries.length > 0 && h('section', h('h3', t('entry.refused', { count: count(entries.length) })),
-  h('ul', entries.map(entry => h('li', lineName(entry), hasAmount(entry.action) && ` ${yuan(entry.amount)}`, h('p.muted', entry.refusal)))));
+  h('ul', entries.map(entry => h('li', lineName(entry), hasAmount(entry.action) && ` ${yuan(entry.amount)}`,
+    entry.reference && `${t('comma')}${t('ask.reference')} ${entry.reference}`, h('p.muted', entry.refusal)))));
 
 /**
  * The amount and the remarks of a single line that is yet to be decided on, such as the dispute that a confirmation ends.
@@ -154,7 +165,7 @@ function clearingTitle(item) {
 
 /** @param {Item} item */
 function clearingSubject(item) {
-  const entries = item.steps.map(entryOf);
+  const entries = entriesOf(item);
   const names = [...new Set(byProvince(entries, item.office).map(group => nameOf(placeOf(group.province))))];
   const parties = entries.length === 1 ? lineName(entries[0]) : t('entry.many', { names: list(names), count: count(entries.length) });
   const isConfirmation = entries.some(entry => entry.action === 'confirm');

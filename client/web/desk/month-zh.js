@@ -58,7 +58,7 @@ export const zh = {
     province: '对方省份', own: '省份', line: '付方 → 收方', lines: '清算项数', amount: '金额', advanced: '预付金垫付', paid: '已付',
     outstanding: '未付', received: '已收', awaited: '未收', unconfirmed: '待双方确认', toPayee: '付给收方', toFund: '归还预付金',
     leftToPayee: '尚需付给收方', leftToFund: '尚需归还预付金', payable: '应付', receivable: '应收', confirmed: '本省已确认项数',
-    disputed: '曾有异议项数', state: '状态', actions: '办理', total: '合计',
+    disputed: '曾有异议项数', reference: '银行流水号', state: '状态', actions: '办理', total: '合计',
   },
   download: {
     statement: '下载对账单', order: '下载付款单', all: '下载全部文件（含 csv）', busy: '正在生成，明细较多时需要数分钟……',
@@ -75,16 +75,16 @@ export const zh = {
     more: '各机构的金额见对账单的“拨付”表。经办台不记录是否已拨付；医保平台已随月度申报支付的，不要重复拨付。',
   },
   ask: {
-    transfers: '请填写每笔转账的银行流水号。未填写的省份本次不办理。',
+    transfers: '未填写银行流水号的省份本次不办理。',
     paid: '本次付款金额（元）', 'paid.hint': '部分付款请改为实付金额。款项先归还预付金，其余付给收方。', 'paid.most': '不得超过未付金额 {amount} 元。',
     recalled: '撤回金额（元）', 'recalled.hint': '可撤回全部或部分已付金额。', 'recalled.most': '不得超过已付金额 {amount} 元。',
-    reference: '银行流水号', 'reference.hint': '作为业务单的备注保存在经办台，不写入账本。', reason: '异议原因',
+    reference: '银行流水号', 'reference.amount': '此处不填金额，请填写银行回单上的流水号。', reason: '异议原因',
     checking: '正在与账本核对，清算项较多时请稍候……', disputed: '其中 {count} 项曾有异议。',
     whole: '银行付款后，将双方已确认的 {count} 项清算项标记为付清，共 {amount} 元。',
   },
   omitted: {
     disputed: '不含有异议的 {count} 项，请逐项确认。', unconfirmed: '不含尚未经双方确认的 {count} 项。',
-    held: '不含已列入其他业务单的 {count} 项。', later: '一张业务单最多含 2,000 项，其余 {count} 项请在提交后继续办理。',
+    held: '不含已列入其他业务单的 {count} 项。', later: '一张业务单最多含 {most} 项，其余 {count} 项请在提交后继续办理。',
   },
   effect: {
     confirm: '本省确认以下 {count} 项清算项的金额无误。', 'confirm.more': '确认后不能撤销。双方均确认后，付方即可付款。',

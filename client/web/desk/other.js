@@ -3,13 +3,14 @@ import { h } from '../dom.js';
 import { answer, section } from '../parts.js';
 import { t } from '../words.js';
 import { catalogue, worksAs } from './api.js';
+import { approvedForm } from './approval.js';
 import { generalWork } from './general.js';
 import { labelOf } from './general-words.js';
 import { mayTake, measures } from './measures.js';
 import { go } from './orders.js';
 import { SETTINGS } from './setting-entries.js';
 import { settingWork } from './setting-form.js';
-import { focusForm, workForm } from './work.js';
+import { focusForm } from './work.js';
 
 /** A transaction type belongs to the first group that fits. The page of the settings leads to those of none. */
 const GROUPS = {
@@ -35,7 +36,7 @@ export async function otherPage([name, ...subject]) {
   const chosen = [...special, ...general].find(task => task.name === name);
   if (chosen) {
     const page = name in SETTINGS ? 'settings' : 'other';
-    const panel = workForm({ key: name, title: chosen.title, close: () => go(`#/${page}`), ...await chosen.work() });
+    const panel = approvedForm({ key: name, title: chosen.title, close: () => go(`#/${page}`), ...await chosen.work() });
     focusForm(panel);
     return h(name in SETTINGS ? 'div.listing.editing' : 'div.counter', answer(t(`page.${page}`)), h('div', panel));
   }

@@ -8,6 +8,8 @@ import { eventsOf, particularsOf, refusalOf } from './steps.js';
 
 /** The institutions, and the payments that are left out, that the summary names. The table has all. */
 const NAMED = 3;
+/** The most payments that are in view beside the buttons of an unsent item. More are behind a summary. */
+const SHOWN = 4;
 
 /** A recovery is deducted from whatever the bill states. */
 export const twiceWarning = () => h('b', t('will.twice'));
@@ -78,6 +80,8 @@ export function explainRecoveries(item) {
     heads.map(key => h('th', t(key))),
   );
   const rows = [...left, ...taken].map(recovery => rowOf(recovery, item.masks));
+  const table = h('div.scroll.case', h('table.recoveries', h('thead', head), h('tbody', rows)));
+  const isFolded = all.length > SHOWN && (item.state === 'draft' || item.state === 'waiting');
   return {
     will: [!!total && t('will.recover', { amount: money(total) }), hasBills && twiceWarning()],
     notes: [hasBills && t('will.twice')],
@@ -97,6 +101,6 @@ export function explainRecoveries(item) {
         ),
       ],
     ],
-    details: h('div.case', h('table.recoveries', h('thead', head), h('tbody', rows))),
+    details: isFolded ? h('details', h('summary', t('measure.all', { count: all.length })), table) : table,
   };
 }

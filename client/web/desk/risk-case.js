@@ -6,6 +6,7 @@ import { find, request } from '../server.js';
 import { isInstitution } from '../target.js';
 import { day, money, short, t, word } from '../words.js';
 import { itemsOf, searchItems } from './api.js';
+import { hasApprover } from './approval.js';
 import { fileField, Mistake, noteField } from './fields.js';
 import { itemTable } from './lists.js';
 import { mayTake, measureLink } from './measures.js';
@@ -75,6 +76,7 @@ function partTable(month, parts, waiting) {
     const { payment, kinship } = part;
     const box =
       mayRecover(part) &&
+      hasApprover('recover') &&
       payment !== parts[at - 1]?.payment &&
       !waiting.has(payment) &&
       h('input', {
@@ -131,7 +133,7 @@ function tickAll(table) {
           table.dispatchEvent(new Event('input', { bubbles: true }));
         },
       },
-      t(key),
+      t(key, { count: table.querySelectorAll('input').length }),
     );
   return h('p.rare', button('risk.tick', true), button('risk.untick', false));
 }
@@ -175,6 +177,7 @@ export async function casePage(month, ranking, name) {
     h('p.rare', h('a.link', { href: `#/risks/${month}` }, t('risk.back')), measure),
     suspension && h('p.pending', t('risk.suspended', { day: day(suspension.since), file: suspension.file })),
     recoveries.length > 0 && section(t('risk.recoveries'), itemTable(recoveries, true)),
+    parts.some(mayRecover) && !hasApprover('recover') && h('p.pending', t('general.no_approver')),
     table.querySelector('input') ? recovery(table) : count > 0 && table,
   );
 }

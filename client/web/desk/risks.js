@@ -43,13 +43,16 @@ function rankingOf(month, ranking, rows) {
   return section(title, h('table.ranking', h('thead', h('tr', heads.map(key => h('th', t(key))))), h('tbody', lines)), rows.length > FIRST_ROWS && more);
 }
 
-/** @type {import('../frame.js').Page} The address of a case has its ranking and its name after the month. */
+/** @type {import('../frame.js').Page} It opens on the last whole month. The address of a case has its ranking and its name after the month. */
 export async function risksPage([given, ranking, ...name]) {
-  const month = /^\d{4}-\d\d$/.test(given) ? given : monthAt(now());
+  const recent = monthsUntil(monthAt(now()), 6);
+  const [last, running] = recent.slice(-2);
+  const month = /^\d{4}-\d\d$/.test(given) ? given : last;
   if (name.length) return casePage(month, ranking, name.join('/'));
   /** @type {Report} */
   const { amount, previous, days, rankings } = await request(`/desk/risks/${month}`, {}, REPORT_MS);
-  const months = monthsUntil(monthAt(now()), 6).map(one => h(one === month ? 'a.button.primary' : 'a.button', { href: `#/risks/${one}` }, one));
+  const months = recent.map(one => h(one === month ? 'a.button.primary' : 'a.button', { href: `#/risks/${one}` },
+    one === running ? t('risk.running', { month: one }) : one));
   return h('div.listing', answer(t('risk.title', { month: monthWords(month), amount: money(amount), previous: money(previous) }), t('risk.more')),
     h('div.tasks', h('p.buttons', months), fen(amount) > 0 && chart(month, days)),
     fen(amount) > 0 && h('div.cards', Object.keys(RANKINGS).map(one => rankingOf(month, one, rankings[one]))),

@@ -1,16 +1,19 @@
 // The form of a setting. It begins with the version in force on the chosen date, and changes only what the user has touched.
 import { h } from '../dom.js';
 import { now } from '../server.js';
-import { t } from '../words.js';
+import { day, t } from '../words.js';
 import { catalogue, me, versionsOf } from './api.js';
 import { Mistake, noteField, selectField, textField } from './fields.js';
 import { mistakeOf } from './form.js';
 import { fieldFor, yesOrNo } from './general.js';
 import { begunOf, beginWith } from './kept.js';
-import { groupsOf, inForce, SETTINGS } from './setting-entries.js';
+import { reasonOf } from './refusals.js';
+import { groupsOf, inForce, moment, SETTINGS } from './setting-entries.js';
 
 /** @typedef {import('./api.js').Version} Version */
 /** @typedef {import('./fields.js').Field} Field */
+
+const HOUR_MS = 3600_000;
 
 /** @param {Field} field */
 const controlOf = field => /** @type {HTMLInputElement} */ (field.element.querySelector('input, select'));
@@ -36,13 +39,13 @@ function rowOf(entry) {
 function checkCalendar({ year, holidays = [], workdays = [] }) {
   /** @type {Array<[string, string, string|undefined]>} */
   const faults = [
-    ['holidays', 'setting.otherYear', holidays.find(day => !day.startsWith(`${year}-`))],
-    ['workdays', 'setting.otherYear', workdays.find(day => !day.startsWith(`${year}-`))],
-    ['workdays', 'setting.clash', holidays.find(day => workdays.includes(day))],
-    ['workdays', 'setting.weekday', workdays.find(day => ![0, 6].includes(new Date(day).getUTCDay()))],
+    ['holidays', 'setting.otherYear', holidays.find(one => !one.startsWith(`${year}-`))],
+    ['workdays', 'setting.otherYear', workdays.find(one => !one.startsWith(`${year}-`))],
+    ['workdays', 'setting.clash', holidays.find(one => workdays.includes(one))],
+    ['workdays', 'setting.weekday', workdays.find(one => ![0, 6].includes(new Date(one).getUTCDay()))],
   ];
-  const [field, key, day] = faults.find(([, , found]) => found) || [];
-  if (field && key) throw new Mistake(field, t(key, { day, year }));
+  const [field, key, wrong] = faults.find(([, , found]) => found) || [];
+  if (field && key) throw new Mistake(field, t(key, { day: wrong, year }));
 }
 
 /** @type {(type: string, given: string[]) => import('./tasks.js').Work} The address may have the values of its keys. */
@@ -84,6 +87,12 @@ export function settingWork(type, given) {
   return {
     intro: t('setting.intro'),
     fieldOf: { EFFECTIVE_IN_PAST: date || '', PERIOD_EMPTY: 'until' },
+    refused(forecast, values) {
+      if (!date || reasonOf(forecast) !== 'EFFECTIVE_IN_PAST' || day(values[date]) !== day(now())) return undefined;
+      // A day without a time means its beginning. The example leaves at least an hour for the approval.
+      const example = moment(Math.ceil(now() / HOUR_MS + 1) * HOUR_MS);
+      return new Mistake(date, t('setting.today', { example }));
+    },
     failed({ error: { field, limits } }) {
       const entry = limits && rows.find(row => row.entry.name === field)?.entry;
       if (!entry) return undefined;

@@ -1,11 +1,9 @@
 // The record of an item: who made and approved it, what is sent, and the slip to print.
 import { h } from '../dom.js';
 import { facts } from '../parts.js';
-import { placeOf } from '../provinces.js';
-import { nameOf, second, t } from '../words.js';
+import { second, t } from '../words.js';
 import { titleOf } from './explain.js';
 import { clerkName, officeName } from './names.js';
-import { typeOf } from './steps.js';
 
 /** @typedef {import('./api.js').Item} Item */
 /** @typedef {import('./explain.js').Explanation} Explanation */
@@ -16,15 +14,11 @@ export function decisions({ steps }) {
   return ids.length > 3 ? t('slip.many', { first: ids[0], last: ids[ids.length - 1], count: ids.length }) : ids.join(t('list.comma'));
 }
 
-/** @param {Item} item The note of a payment is the bank's reference. */
-const noteName = ({ steps }) => t(typeOf(steps[0]) === 'pay_clearing' ? 'ask.reference' : 'form.note');
-
 /** @param {Item} item Who has done what, and when. */
 export const record = item => facts([
   [t('slip.office'), officeName(item.office)], [t('slip.maker'), clerkName(item.maker)], [t('slip.made'), second(item.made_at)],
-  item.note && [noteName(item), item.note], item.checker && [t('slip.checker'), clerkName(item.checker)],
+  item.note && [t('form.note'), item.note], item.checker && [t('slip.checker'), clerkName(item.checker)],
   item.checked_at && [t('slip.checked'), second(item.checked_at)], item.checker_note && [t('item.why'), item.checker_note],
-  ...Object.entries(item.references).map(([province, text]) => [t('ask.reference'), `${nameOf(placeOf(province))} ${text}`]),
   decisions(item) && [t('slip.decision'), decisions(item)], [t('slip.item'), h('code', item.id)],
 ]);
 

@@ -315,7 +315,7 @@ test("supervisors see a recovered bill that was cancelled, with the patient's la
   bill(family, 'K1', [0], PHARMACY);
   bill(family, 'K2', [399], PHARMACY);
   bill(family, 'K3', [20]);
-  await maker.visit('risks');
+  await maker.visit(`risks/${dayAt(Date.now()).slice(0, 7)}`);
   const rows = await maker.page.locator('.lowered tbody tr').allInnerTexts();
   assert.equal(rows.length, 1, rows.join('\n'));
   assert.match(rows[0], /P41010000001[^]*400\.00.元[^]*JC-8[^]*K1，0\.00.元，已撤销[^]*K2，399\.00.元，已结算\s*$/);

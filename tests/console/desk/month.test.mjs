@@ -171,12 +171,14 @@ test('the nation closes the month with a second person', async () => {
 
 test('the tab of the open page asks for it again', () => follow(jiangsu.finance, '月结', '1 项待办'));
 
-test('a province is told of the areas that lack a tariff for the coming year', async () => {
-  const year = Number(dayAt(Date.now()).slice(0, 4)) + 1, effective = new Date(Date.now() + DAY_MS).toISOString();
-  assert.match(await look(henan.finance), new RegExp(`尚未设置 ${year} 年居民医保缴费标准.*郑州.*洛阳`));
+test('a province is told of the areas that lack a tariff for this year or the next', async () => {
+  const year = Number(dayAt(Date.now()).slice(0, 4)), effective = new Date(Date.now() + DAY_MS).toISOString();
+  /** @type {(areas: string) => RegExp} */
+  const notice = areas => new RegExp(`${year} 年居民医保缴费标准，无法缴费： ${areas}\\s+.*${year + 1} 年.*郑州.*洛阳`);
+  assert.match(await look(henan.finance), notice('河南郑州 河南洛阳'));
   submit({ caller: { province: '41' }, set_tariff: { area: ZHENGZHOU, premium: 'PREMIUM_RESIDENT', year, exactly: '400.00', effective } });
-  await look(henan.finance, `month/${MONTH}`);
-  assert.match(await look(henan.finance), /无法缴费：\s*河南洛阳/);
+  assert.match(await look(henan.finance, 'settings'), notice('河南洛阳'));
+  await henan.finance.inspect('settings-tariffs');
 });
 
 test('both sides download their files, which agree with their pages after the advance', async () => {
@@ -287,11 +289,12 @@ test('a part payment goes to the fund first', async () => {
   await look(finance);
   await follow(finance, '河南', '应付河南');
   await choose(finance, '标记付款', FROM_SUZHOU);
+  assert.match(await finance.text('.intro'), /未付 650\.00 元。其中付给收方 250\.00 元，归还预付金 400\.00 元/);
   await finance.fill('本次付款金额', '651');
   assert.match(await finance.check(), /不得超过未付金额 650\.00 元[^]*请填写银行流水号/);
   await finance.fill('本次付款金额', '450');
   await finance.fill('银行流水号', 'GH-0001');
-  assert.match(await finance.check(), /付给收方 50\.00 元，归还预付金 400\.00 元[^]*尚有 200\.00 元未付/);
+  assert.match(await finance.check(), /付给收方 50\.00 元，归还预付金 400\.00 元[^]*尚有 200\.00 元未付[^]*GH-0001/);
   await finance.inspectBoth('month-pay-part', () => finance.check());
   await fourEyes(jiangsu, '标记部分付款');
   assert.match(await approver.text('.slip'), /450\.00\s+50\.00\s+400\.00[^]*GH-0001/);
@@ -365,11 +368,13 @@ test('all provinces are paid with one approval, and the nation sees that all is 
   const { finance, approver } = jiangsu;
   await look(finance);
   await follow(finance, '标记付款', '全部清算项');
-  await finance.fill('应付河南', 'GH-0001');
-  assert.match(await finance.check(), /银行流水号 GH-0001 已用于另一张业务单/);
+  assert.match(await finance.text('.transfers'), /付给收方\s+归还预付金\s+银行流水号\s+应付河南\s+2\s+800\.00\s+250\.00\s+550\.00/);
+  await finance.inspectBoth('month-transfers');
+  await finance.fill('江苏省内：银行流水号', 'GH-0001');
+  assert.match(await finance.check(), /银行流水号 GH-0001 已用于另一张业务单[^]*以下 1 项/, 'that was another line');
   await finance.fill('应付河南', 'GH-0002');
   await finance.fill('江苏省内', 'GH-0003');
-  assert.match(await finance.check(), /^(?![^]*已用于)[^]*应付河南\s+2\s+800\.00\s+250\.00\s+550\.00/);
+  assert.match(await finance.check(), /^(?![^]*已用于)[^]*应付河南\s+2\s+800\.00\s+250\.00\s+550\.00\s+GH-0002\s+江苏省内.*GH-0003/);
   await finance.inspectBoth('month-pay', () => finance.check());
   await handIn(finance);
   await review(approver, '标记付款');
@@ -388,8 +393,13 @@ test('all provinces are paid with one approval, and the nation sees that all is 
 
   await look(henan.finance);
   await follow(henan.finance, '标记付款', '应付江苏');
-  await henan.finance.fill('银行流水号', 'GH-0004');
-  await henan.finance.check();
+  for (const amount of ['120.50', '１２０', '1,120.50元']) {
+    await henan.finance.fill('应付江苏：银行流水号', amount);
+    assert.match(await henan.finance.check(), /此处不填金额/);
+  }
+  await henan.finance.inspect('month-transfer-refused');
+  await henan.finance.fill('应付江苏', '20270004');
+  assert.match(await henan.finance.check(), /120\.50\s+20270004/);
   await fourEyes(henan, '标记付款');
   await bothRead({ paid: 950, received: 250 });
   for (const { finance: clerk } of [jiangsu, henan, nation]) {

@@ -11,6 +11,7 @@ import { until } from './programs.mjs';
 /** @typedef {import('./clerk.mjs').Clerk} Clerk */
 
 const PHARMACY = 'P41010000001', AREA = '410100', OWNER = '11010519491231002X', MASK = /110\*{11}002X/;
+const RISKS = `risks/${dayAt(Date.now()).slice(0, 7)}`;
 const stranger = randomUUID();
 let owner = '', relation = '', gift = '';
 /** @type {string[]} */
@@ -43,6 +44,10 @@ async function finish(maker, checker, name, will) {
   await checker.sees('已办理');
 }
 
+/** @param {Clerk} clerk True if a part of the page scrolls by itself. */
+const hidesRows = ({ page }) => page.evaluate(() => [...document.querySelectorAll('main *')]
+  .some(part => getComputedStyle(part).overflowY === 'auto' && part.checkVisibility() && part.scrollHeight > part.clientHeight));
+
 before(async () => {
   await startLedger({ henanIsOutside: false });
   [owner] = idsOf(OWNER);
@@ -71,6 +76,9 @@ before(async () => {
 test('a supervisor finds the case, its clerk and all her work', async () => {
   const supervisor = await signIn('guo.wei');
   await supervisor.visit('risks');
+  assert.equal(await supervisor.text('.tasks .primary'), LAST_MONTH, 'it opens on a whole month');
+  await supervisor.press(RISKS.slice(-7));
+  await supervisor.sees(/共济支付 50,000\.00/);
   assert.match(await supervisor.text('.cards'), /P41010000001\s+50,000\.00\s+0\.00.*liu\.yang/s);
   await supervisor.inspectBoth('risks');
   await supervisor.press('河南郑州 liu.yang');
@@ -99,14 +107,14 @@ test('a supervisor finds the case, its clerk and all her work', async () => {
 test('the auditor of another city sees none of it', async () => {
   const auditor = await signIn('qian.yu');
   assert.match(await auditor.text('main'), /没有符合条件的业务/);
-  await auditor.visit('risks');
+  await auditor.visit(RISKS);
   await auditor.sees(/共济支付 0\.00/);
   await auditor.close();
 });
 
 test('he suspends the pharmacy, and recovers the payments of its case in one item', async () => {
   const supervisor = await signIn('guo.wei'), colleague = await signIn('gao.jun');
-  await supervisor.visit('risks');
+  await supervisor.visit(RISKS);
   await supervisor.press(PHARMACY);
   await supervisor.sees(PHARMACY);
   await supervisor.press('暂停该机构');
@@ -116,7 +124,7 @@ test('he suspends the pharmacy, and recovers the payments of its case in one ite
   await finish(supervisor, colleague, 'suspend', /P41010000001.*虚假结算/s);
   assert.equal(query('institution', PHARMACY).institution.suspension.file, 'JC-1');
 
-  await supervisor.visit('risks');
+  await supervisor.visit(RISKS);
   await supervisor.press(PHARMACY);
   await supervisor.page.getByRole('button', { name: '全选' }).click();
   await supervisor.page.locator(`[value="${payments[2]}"]`).uncheck();
@@ -143,7 +151,9 @@ test('the approver of many recoveries sees their institutions, days and patients
 
   const maker = await signIn('guo.wei'), checker = await signIn('tang.xin');
   await maker.visit(`risks/${today.slice(0, 7)}/donor/${donor}`);
-  await maker.press('全选');
+  assert.equal(await hidesRows(maker), false);
+  await maker.press('全选 120 笔');
+  await maker.inspect('case-many');
   await maker.page.locator('[name=file]').fill('JC-2');
   await maker.press('下一步');
   await maker.answer();
@@ -156,14 +166,16 @@ test('the approver of many recoveries sees their institutions, days and patients
   await checker.page.locator('.preview .facts', { hasText: 'P4101' }).waitFor();
   assert.match(await checker.text('.preview .facts'),
     new RegExp(`JC-2.*P41010000006、P41010000005、P41010000004 等 5 家.*120 笔.*3 名.*${today}.*3,600\\.00`, 's'));
-  const rows = await checker.page.locator('.preview tbody tr').allInnerTexts();
-  assert.deepEqual(rows.map((/** @type {string} */ row) => row.split(/\s+/).join(' ')).sort(),
-    bills.map((bill, at) => `${paid[at]} ${today} ${bill.beneficiary.slice(0, 8)}…${bill.beneficiary.slice(-4)} ${bill.institution} ${bill.amount}`).sort());
   await checker.inspectBoth('recover-many-approval');
   for (const name of ['复核通过', '退回']) {
     const { y, height } = await checker.page.getByRole('button', { name }).boundingBox();
     assert.ok(y + height <= 768, `${name} needs scrolling`);
   }
+  await checker.press('逐笔查看全部 120 笔');
+  const rows = await checker.page.locator('.preview tbody tr').allInnerTexts();
+  assert.deepEqual(rows.map((/** @type {string} */ row) => row.split(/\s+/).join(' ')).sort(),
+    bills.map((bill, at) => `${paid[at]} ${today} ${bill.beneficiary.slice(0, 8)}…${bill.beneficiary.slice(-4)} ${bill.institution} ${bill.amount}`).sort());
+  assert.equal(await hidesRows(checker), false);
   await checker.page.getByRole('button', { name: '复核通过' }).click();
   await checker.sees('已办理');
   assert.match(await checker.text('.slip'), /JC-2.*等 5 家.*120 笔.*3,600\.00/s);
@@ -248,9 +260,19 @@ test('a form of a setting keeps only what was typed, and a refusal names the fie
     await maker.switchLanguage();
   };
   await maker.visit('settings/set_policy');
+  await begun('policy.refund_days');
+  await field('policy.refund_days').fill('90');
+  await field('effective').fill(dayAt(Date.now()));
+  const [, example] = /今天生效的，请写明时刻.*例如 (.*)。/.exec(await maker.check()) || [];
+  await maker.inspect('set_policy-today');
+  await field('effective').fill(example);
+  assert.match(await maker.check(), /退费期限（天）\s+不限\s+90/);
+  await field('effective').fill(`${year}-03-01`);
+  assert.match(await maker.check(), /同一时间已排定另一项变更.*予保留/);
+  await maker.inspect('set_policy-same-time');
+
   await field('effective').fill(`${year}-06-01`);
   await until('the form has the version of June', async () => await field('policy.raise_max').inputValue() === '2000.00');
-  await field('policy.refund_days').fill('90');
   // A colleague changes another value meanwhile.
   const june = { ...query('policy').versions.at(-1).policy, proposal_days: 20 };
   submit({ caller: { national: {} }, set_policy: { effective: `${year}-05-01T00:00:00+08:00`, policy: june } });
