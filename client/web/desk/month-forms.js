@@ -128,12 +128,11 @@ export function actionPage({ month, lines }, action, payer, payee) {
   const transactions = typed => batch.filter(line => action !== 'pay' || typed.references[line.payee.slice(0, 2)])
     .map(line => ({ [type]: { month, payer: line.payer, payee: line.payee, ...values(line, typed) } }));
   const intro = single ? lineWords(action, single) : omissions(action, all, covered, batch);
-  if (!single && action === 'pay') {
-    if (byProvince(batch, me.office).length > 1) intro.unshift(t('ask.transfers'));
-    intro.unshift(t('ask.whole', { count: count(batch.length), amount: yuan(totalOf(batch).outstanding) }));
-  }
+  const isTransfer = !single && action === 'pay';
+  if (isTransfer) intro.unshift(t('ask.whole', { count: count(batch.length), amount: yuan(totalOf(batch).outstanding) }));
   const disputed = batch.filter(line => line.disputes.length > 0).length;
   if (!single && disputed) intro.push(t('ask.disputed', { count: count(disputed) }));
+  if (isTransfer && byProvince(batch, me.office).length > 1) intro.push(t('ask.transfers'));
   return formPage(month, subject, back, focusedForm({
     key: action, title: t(`act.${action}`), intro: intro.join(t('reader.gap')) || undefined, fields, fieldOf: FIELD_OF,
     close: () => go(back), transactions, references: typed => typed.references,

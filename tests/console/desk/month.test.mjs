@@ -399,7 +399,7 @@ test('all provinces are paid with one approval, and the nation sees that all is 
   }
   await henan.finance.inspect('month-transfer-refused');
   await henan.finance.fill('应付江苏', '20270004');
-  assert.match(await henan.finance.check(), /120\.50\s+20270004/);
+  assert.match(await henan.finance.check(), /120\.50\s+0\.00\s+20270004/);
   await fourEyes(henan, '标记付款');
   await bothRead({ paid: 950, received: 250 });
   for (const { finance: clerk } of [jiangsu, henan, nation]) {
