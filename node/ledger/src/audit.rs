@@ -39,12 +39,14 @@
 //! * `corrections` checks later ids, joined persons, deaths, successors and mergers.
 //! * `spending` checks payments, refunds, holds and requests, and `bills` that none is paid twice.
 //! * `clearing` checks obligations, clearing, funds and statistics.
+//! * `disbursements` checks the accounts of institutions.
 //! * `node/src/offline/audit.rs` reads the state from the disk, and compares it with the one in memory.
 
 mod bills;
 mod bookings;
 mod clearing;
 mod corrections;
+mod disbursements;
 mod history;
 mod keys;
 mod persons;

@@ -381,3 +381,7 @@ pub const CANCELLATION_SKIPS_SPENT_MONEY: u16 = 10;
 
 /// Staff can set a quota or allow direct aid only through a desk, which enforces two-person approval.
 pub const STAFF_AID_NEEDS_DESK: u16 = 10;
+
+/// The ledger records what areas pay their institutions, and knows the names of institutions (rules
+/// `disbursement-order`, `disbursement-claim` and `institution-name`).
+pub const PAYMENT_RUNS: u16 = 10;

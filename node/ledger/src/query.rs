@@ -35,6 +35,7 @@ pub mod bills;
 pub mod book;
 pub mod catch_up;
 pub mod clearing;
+pub mod disbursements;
 pub mod exports;
 pub mod feed;
 pub mod history;

@@ -87,6 +87,7 @@ mod accept_relation;
 mod accept_transfer;
 mod activate_rules;
 mod activate_wallet;
+mod adjust_disbursement;
 mod adjust_prepayment;
 mod apply_transfer;
 mod authorise_spend;
@@ -119,6 +120,8 @@ mod lift_suspension;
 mod merge_area;
 mod move_institution;
 mod move_within_province;
+mod name_institution;
+mod order_disbursement;
 mod pay_clearing;
 mod pay_premium;
 mod payout;
@@ -138,6 +141,7 @@ mod release_relation;
 mod replace_id;
 mod replace_institution;
 mod report_caught_up;
+mod report_disbursement;
 mod report_export;
 mod report_lost_bill;
 mod report_repeated;
@@ -366,6 +370,10 @@ transaction_types! {
     WithdrawRecovery in withdraw_recovery,
     ReportRepeated in report_repeated,
     ReportSums in report_sums,
+    OrderDisbursement in order_disbursement,
+    ReportDisbursement in report_disbursement,
+    AdjustDisbursement in adjust_disbursement,
+    NameInstitution in name_institution,
 }
 
 /// Refuses unless the condition holds.

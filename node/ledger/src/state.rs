@@ -40,6 +40,7 @@ mod case;
 mod catch_up;
 mod clearing;
 mod debt;
+mod disbursement;
 mod entry;
 mod exports;
 mod id_history;
@@ -79,6 +80,7 @@ pub use clearing::{
     ClearingRecord, ObligationRecord, PeriodRecord, PrepaymentRecord, Recall, Scope, TallyRecord, Use,
 };
 pub use debt::{DebtChange, DebtRecord};
+pub use disbursement::{DisbursementRecord, DisbursementState, PayeeAccount, RunProgress, RunState, Waiver};
 pub use exports::ExportRecord;
 pub use id_history::{IdHistory, LostId, UndoneJoin};
 pub(crate) use indexes::IndexedRanges;
@@ -116,8 +118,8 @@ pub(crate) use tables::{KeySet, PREFETCH_WIDTH, PrefetchVec};
 use crate::command::{Policy, Premium};
 use crate::decision::Refusal;
 use crate::id::{
-    ApplicationId, Area, CaseId, FileDigest, HoldId, Institution, KeyFingerprint, OfferId, PaymentId, Person,
-    Position, Province, Reference, RefundId, RelationId, RequestId,
+    ApplicationId, Area, CaseId, FileDigest, HoldId, Institution, InstitutionName, KeyFingerprint, OfferId,
+    PaymentId, Person, Position, Province, Reference, RefundId, RelationId, RequestId,
 };
 use crate::money::{Fen, Sum};
 use crate::sender::SenderKey;
@@ -292,6 +294,14 @@ pub struct State {
     pub program_reports: Map<(crate::command::Caller, Reference), ProgramReport>,
     /// The comparisons of each institution's sums for days that a restore has lost, the oldest first.
     pub sums_reports: EvictableMap<Institution, Vec<SumsReport>>,
+    /// The accounts of institutions with the areas that pay them.
+    pub payee_accounts: EvictableMap<(Area, Institution), PayeeAccount>,
+    /// The rows of payment runs, by area, month, payee and number.
+    pub disbursements: EvictableMap<(Area, Month, Institution, u32), DisbursementRecord>,
+    /// The revisions that have changed a claim without moving money, by their positions.
+    pub waivers: Map<Position, Waiver>,
+    /// The names of institutions.
+    pub institution_names: EvictableMap<Institution, InstitutionName>,
 
     // Indexes, which can be rebuilt from the records. Each has a line in `schema::INDEX_SPECS`.
     /// Pairs of payer and payee that owe each other something in a month.

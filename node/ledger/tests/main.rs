@@ -7,6 +7,7 @@ mod bounds;
 mod clearing;
 mod corrections;
 mod digest;
+mod disbursements;
 mod exports;
 mod fuzz;
 mod golden;

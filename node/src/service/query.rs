@@ -12,6 +12,7 @@ mod activity;
 mod bills;
 mod clearing;
 mod decisions;
+mod disbursements;
 mod donors;
 mod dry_run;
 pub(super) mod enrolled;

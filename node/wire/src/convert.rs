@@ -11,7 +11,7 @@ use super::BadField;
 use super::text::*;
 use ledger::decision::Legs;
 use ledger::digest::Digest;
-use ledger::id::{FileDigest, KeyFingerprint};
+use ledger::id::{FileDigest, InstitutionName, KeyFingerprint};
 use ledger::{
     ApplicationId, Area, CaseId, Day, Fen, FileNumber, HoldId, Institution, MedType, Month, OfferId,
     PaymentId, Person, Province, Reference, RefundId, RelationId, RequestId, Stamp, Sum,
@@ -86,6 +86,18 @@ impl Read<String> for Reference {
 impl Write<String> for Reference {
     fn write(&self) -> String {
         format_reference(Some(*self))
+    }
+}
+
+impl Read<String> for InstitutionName {
+    fn read(text: &String) -> Result<InstitutionName, BadField> {
+        Ok(parse_institution_name(text)?)
+    }
+}
+
+impl Write<String> for InstitutionName {
+    fn write(&self) -> String {
+        self.as_str().to_owned()
     }
 }
 

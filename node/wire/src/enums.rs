@@ -7,7 +7,7 @@ use ledger::command::{
     SuspensionReason, Termination,
 };
 use ledger::decision::{CaseStep, Original, ReleaseCause, UnknownParty};
-use ledger::state::{CaseState, OfferState, Use};
+use ledger::state::{CaseState, DisbursementState, OfferState, RunState, Use};
 use proto::text;
 use proto::v1 as pb;
 
@@ -89,4 +89,6 @@ enum_conversions! {
     write_offer_state: OfferState { Open, Accepted, Declined, Returned, Released }
     write_case_state: CaseState { Applied, Accepted, Sent, Received, Completed, Abandoned, Failed }
     write_case_step: CaseStep { Send, Complete }
+    write_run_state: RunState { Possible, MonthOpen, BeforeRuns, Superseded, EarlierIncomplete }
+    write_disbursement_state: DisbursementState { Ordered, Paid, Failed, Repaid, Empty }
 }

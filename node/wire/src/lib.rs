@@ -66,7 +66,7 @@ pub use records::*;
 pub use text::{
     NOT_A_CASE_NUMBER, NOT_A_DAY, NOT_AN_AMOUNT, NOT_IN_CALENDAR, format_day, format_digest,
     format_fingerprint, format_institution, format_month, format_person, format_signed_yuan, format_yuan,
-    parse_fingerprint, stamp_to_proto,
+    parse_fingerprint, parse_institution_name, stamp_to_proto,
 };
 
 use calls::call_from_proto;

@@ -7,6 +7,7 @@
 mod accounts;
 mod bills;
 mod clearing;
+mod disbursements;
 mod persons;
 mod registers;
 mod sources;
@@ -16,6 +17,7 @@ mod statistics;
 pub use accounts::*;
 pub use bills::*;
 pub use clearing::*;
+pub use disbursements::*;
 pub use persons::*;
 pub use registers::*;
 pub use sources::*;

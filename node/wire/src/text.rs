@@ -273,6 +273,14 @@ pub fn parse_file_number(text: &str) -> Result<FileNumber, Problem> {
     FileNumber::new(text).ok_or(NOT_A_CASE_NUMBER)
 }
 
+/// Reads the name of an institution.
+pub fn parse_institution_name(text: &str) -> Result<ledger::id::InstitutionName, Problem> {
+    if proto::reference::resembles_identity_number(text) {
+        return Err("contains an identity number");
+    }
+    ledger::id::InstitutionName::new(text).ok_or("is not a name: 1 to 200 characters on one line")
+}
+
 /// Writes a case number.
 pub fn format_file_number(file: FileNumber) -> String {
     file.as_str().to_owned()

@@ -147,6 +147,16 @@ pub enum Reason {
     FundExceeded = 711,
     /// The payer's province has not asked to take back this amount.
     RecallDiffers = 712,
+    /// The month cannot have a payment run: it is too early, or the run of an earlier month is incomplete.
+    RunOutOfOrder = 713,
+    /// The number is not the next one of the institution's account.
+    DisbursementOutdated = 714,
+    /// The amount is larger than what the institution's account has unpaid.
+    DisbursementExceeded = 715,
+    /// The area has no such disbursement, or none to this institution.
+    DisbursementUnknown = 716,
+    /// The disbursement waits for no answer, or the adjustment is recorded already.
+    DisbursementRecorded = 717,
     /// The amount is zero.
     AmountZero = 401,
     /// The person is not enrolled.
@@ -465,6 +475,11 @@ impl Reason {
             Self::DisputesFull => "REASON_DISPUTES_FULL",
             Self::FundExceeded => "REASON_FUND_EXCEEDED",
             Self::RecallDiffers => "REASON_RECALL_DIFFERS",
+            Self::RunOutOfOrder => "REASON_RUN_OUT_OF_ORDER",
+            Self::DisbursementOutdated => "REASON_DISBURSEMENT_OUTDATED",
+            Self::DisbursementExceeded => "REASON_DISBURSEMENT_EXCEEDED",
+            Self::DisbursementUnknown => "REASON_DISBURSEMENT_UNKNOWN",
+            Self::DisbursementRecorded => "REASON_DISBURSEMENT_RECORDED",
             Self::AmountZero => "REASON_AMOUNT_ZERO",
             Self::PersonUnknown => "REASON_PERSON_UNKNOWN",
             Self::PersonDeceased => "REASON_PERSON_DECEASED",
@@ -641,6 +656,11 @@ impl Reason {
             "REASON_DISPUTES_FULL" => Some(Self::DisputesFull),
             "REASON_FUND_EXCEEDED" => Some(Self::FundExceeded),
             "REASON_RECALL_DIFFERS" => Some(Self::RecallDiffers),
+            "REASON_RUN_OUT_OF_ORDER" => Some(Self::RunOutOfOrder),
+            "REASON_DISBURSEMENT_OUTDATED" => Some(Self::DisbursementOutdated),
+            "REASON_DISBURSEMENT_EXCEEDED" => Some(Self::DisbursementExceeded),
+            "REASON_DISBURSEMENT_UNKNOWN" => Some(Self::DisbursementUnknown),
+            "REASON_DISBURSEMENT_RECORDED" => Some(Self::DisbursementRecorded),
             "REASON_AMOUNT_ZERO" => Some(Self::AmountZero),
             "REASON_PERSON_UNKNOWN" => Some(Self::PersonUnknown),
             "REASON_PERSON_DECEASED" => Some(Self::PersonDeceased),
@@ -800,7 +820,7 @@ pub struct Transaction {
     /// The call. Exactly one is required.
     #[prost(
         oneof = "transaction::Call",
-        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94, 95, 96, 97, 98, 99, 100, 101"
+        tags = "10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 91, 92, 93, 94, 95, 96, 97, 98, 99, 100, 101, 102, 103, 104, 105"
     )]
     pub call: ::core::option::Option<transaction::Call>,
 }
@@ -1087,6 +1107,18 @@ pub mod transaction {
         /// Says whether an institution's sums of a lost day agree with the platform's.
         #[prost(message, tag = "101")]
         ReportSums(super::ReportSums),
+        /// Orders one row of a payment run to an institution.
+        #[prost(message, tag = "102")]
+        OrderDisbursement(super::OrderDisbursement),
+        /// Records the bank's answer for one row of a payment run.
+        #[prost(message, tag = "103")]
+        ReportDisbursement(super::ReportDisbursement),
+        /// Records money that has passed between an area and an institution outside a payment run.
+        #[prost(message, tag = "104")]
+        AdjustDisbursement(super::AdjustDisbursement),
+        /// Gives the name of an institution.
+        #[prost(message, tag = "105")]
+        NameInstitution(super::NameInstitution),
     }
 }
 impl ::prost::Name for Transaction {
@@ -3704,6 +3736,126 @@ impl ::prost::Name for ReportSums {
     }
     fn type_url() -> ::prost::alloc::string::String {
         "/gongji.v1.ReportSums".into()
+    }
+}
+/// Adds a closed month to an institution's account with an area, and pays an amount from it. The sums are those of the
+/// statement's sheet of payees. It has no event. Needs rule level 10.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct OrderDisbursement {
+    /// The payee: "H41010000001".
+    #[prost(string, tag = "1")]
+    pub institution: ::prost::alloc::string::String,
+    /// The area that pays, by its six digits.
+    #[prost(string, tag = "2")]
+    pub area: ::prost::alloc::string::String,
+    /// The month: "2026-10".
+    #[prost(string, tag = "3")]
+    pub month: ::prost::alloc::string::String,
+    /// The next number among the area's disbursements to this institution, from 1.
+    #[prost(uint32, tag = "4")]
+    pub ordinal: u32,
+    /// The sum of the month's payments to the institution, in yuan.
+    #[prost(string, tag = "5")]
+    pub charged: ::prost::alloc::string::String,
+    /// The sum of the month's refunds and recoveries, in yuan.
+    #[prost(string, tag = "6")]
+    pub refunded: ::prost::alloc::string::String,
+    /// The amount to pay, in yuan. It may be zero.
+    #[prost(string, tag = "7")]
+    pub amount: ::prost::alloc::string::String,
+    /// The number of the area's institutions that have payments or refunds in the month. No later month can have a run
+    /// until so many have had this one.
+    #[prost(uint32, tag = "8")]
+    pub payees: u32,
+}
+impl ::prost::Name for OrderDisbursement {
+    const NAME: &'static str = "OrderDisbursement";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.OrderDisbursement".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.OrderDisbursement".into()
+    }
+}
+/// Marks a disbursement as paid or as failed, once. A failed amount returns in the next run. It has no event. Needs rule
+/// level 10.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportDisbursement {
+    /// The payee: "H41010000001".
+    #[prost(string, tag = "1")]
+    pub institution: ::prost::alloc::string::String,
+    /// The area that has ordered it, by its six digits.
+    #[prost(string, tag = "2")]
+    pub area: ::prost::alloc::string::String,
+    /// The month of its run: "2026-10".
+    #[prost(string, tag = "3")]
+    pub month: ::prost::alloc::string::String,
+    /// Its number.
+    #[prost(uint32, tag = "4")]
+    pub ordinal: u32,
+    /// True if the transfer has failed.
+    #[prost(bool, tag = "5")]
+    pub failed: bool,
+}
+impl ::prost::Name for ReportDisbursement {
+    const NAME: &'static str = "ReportDisbursement";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ReportDisbursement".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ReportDisbursement".into()
+    }
+}
+/// Books a repaid debt, a transfer that has come back, or one that was wrongly reported as failed. It has no event. Needs
+/// rule level 10.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AdjustDisbursement {
+    /// The institution: "H41010000001". It must have been in a payment run of the area.
+    #[prost(string, tag = "1")]
+    pub institution: ::prost::alloc::string::String,
+    /// The area, by its six digits.
+    #[prost(string, tag = "2")]
+    pub area: ::prost::alloc::string::String,
+    /// The amount, in yuan.
+    #[prost(string, tag = "3")]
+    pub amount: ::prost::alloc::string::String,
+    /// True if the area has got the money, and false if the institution has.
+    #[prost(bool, tag = "4")]
+    pub repaid: bool,
+    /// The case number, as in Suspend.
+    #[prost(string, tag = "5")]
+    pub file: ::prost::alloc::string::String,
+}
+impl ::prost::Name for AdjustDisbursement {
+    const NAME: &'static str = "AdjustDisbursement";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.AdjustDisbursement".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.AdjustDisbursement".into()
+    }
+}
+/// Sets or replaces the name by which pages and statements show an institution. It has no event. Needs rule level 10.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct NameInstitution {
+    /// The institution: "H41010000001".
+    #[prost(string, tag = "1")]
+    pub institution: ::prost::alloc::string::String,
+    /// Its name, of 200 characters at most.
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+}
+impl ::prost::Name for NameInstitution {
+    const NAME: &'static str = "NameInstitution";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.NameInstitution".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.NameInstitution".into()
     }
 }
 /// The kinds of insurance (insutype) in the scheme.
@@ -9683,6 +9835,9 @@ pub struct Institution {
     /// All codes that it has succeeded.
     #[prost(string, repeated, tag = "7")]
     pub predecessors: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Its name, if its province has given one.
+    #[prost(string, optional, tag = "8")]
+    pub name: ::core::option::Option<::prost::alloc::string::String>,
 }
 impl ::prost::Name for Institution {
     const NAME: &'static str = "Institution";
@@ -12406,6 +12561,362 @@ impl ::prost::Name for ProgramReport {
         "/gongji.v1.ProgramReport".into()
     }
 }
+/// A request for the states of payment runs.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListPaymentRunsRequest {
+    /// The month: "2026-10".
+    #[prost(string, tag = "1")]
+    pub month: ::prost::alloc::string::String,
+    /// The province, by its two digits. It may be empty if `area` is given.
+    #[prost(string, tag = "2")]
+    pub province: ::prost::alloc::string::String,
+    /// A filter for one area, by its six digits. The agency of an area must name its own.
+    #[prost(string, tag = "3")]
+    pub area: ::prost::alloc::string::String,
+    /// The most rows of a page. 0 stands for 100, and 1000 is the limit.
+    #[prost(uint32, tag = "4")]
+    pub page_size: u32,
+    /// The `next_page_token` of the last page. Empty for the first page. All other fields must stay
+    /// the same.
+    #[prost(string, tag = "5")]
+    pub page_token: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "6")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for ListPaymentRunsRequest {
+    const NAME: &'static str = "ListPaymentRunsRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListPaymentRunsRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListPaymentRunsRequest".into()
+    }
+}
+/// A page of the states of payment runs.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListPaymentRunsResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The rows. A page may be empty although more follow.
+    #[prost(message, repeated, tag = "2")]
+    pub payment_runs: ::prost::alloc::vec::Vec<PaymentRun>,
+    /// The token for the next page. Empty on the last page.
+    #[prost(string, tag = "3")]
+    pub next_page_token: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ListPaymentRunsResponse {
+    const NAME: &'static str = "ListPaymentRunsResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListPaymentRunsResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListPaymentRunsResponse".into()
+    }
+}
+/// The payment runs of an area, as far as they concern a month.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PaymentRun {
+    /// The area, by its six digits.
+    #[prost(string, tag = "1")]
+    pub area: ::prost::alloc::string::String,
+    /// Whether it can have a run for the month.
+    #[prost(enumeration = "RunState", tag = "2")]
+    pub state: i32,
+    /// The latest month for which it has had a run.
+    #[prost(string, optional, tag = "3")]
+    pub last_month: ::core::option::Option<::prost::alloc::string::String>,
+}
+impl ::prost::Name for PaymentRun {
+    const NAME: &'static str = "PaymentRun";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.PaymentRun".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.PaymentRun".into()
+    }
+}
+/// A request for the accounts of institutions.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListPayeeAccountsRequest {
+    /// The month: "2026-10".
+    #[prost(string, tag = "1")]
+    pub month: ::prost::alloc::string::String,
+    /// The province, by its two digits. It may be empty if `area` is given.
+    #[prost(string, tag = "2")]
+    pub province: ::prost::alloc::string::String,
+    /// A filter for one area, by its six digits. The agency of an area must name its own.
+    #[prost(string, tag = "3")]
+    pub area: ::prost::alloc::string::String,
+    /// The most rows of a page. 0 stands for 100, and 1000 is the limit.
+    #[prost(uint32, tag = "4")]
+    pub page_size: u32,
+    /// The `next_page_token` of the last page. Empty for the first page. All other fields must stay
+    /// the same.
+    #[prost(string, tag = "5")]
+    pub page_token: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "6")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for ListPayeeAccountsRequest {
+    const NAME: &'static str = "ListPayeeAccountsRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListPayeeAccountsRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListPayeeAccountsRequest".into()
+    }
+}
+/// A page of the accounts of institutions.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListPayeeAccountsResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The rows. A page may be empty although more follow.
+    #[prost(message, repeated, tag = "2")]
+    pub payee_accounts: ::prost::alloc::vec::Vec<PayeeAccount>,
+    /// The token for the next page. Empty on the last page.
+    #[prost(string, tag = "3")]
+    pub next_page_token: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ListPayeeAccountsResponse {
+    const NAME: &'static str = "ListPayeeAccountsResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListPayeeAccountsResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListPayeeAccountsResponse".into()
+    }
+}
+/// The account of an institution with an area, as it is now.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PayeeAccount {
+    /// The area, by its six digits.
+    #[prost(string, tag = "1")]
+    pub area: ::prost::alloc::string::String,
+    /// The area that pays it for the month of the request: the same, or the one that it has joined.
+    #[prost(string, tag = "2")]
+    pub paying_area: ::prost::alloc::string::String,
+    /// The institution.
+    #[prost(string, tag = "3")]
+    pub institution: ::prost::alloc::string::String,
+    /// The dues of its months less what it was paid, in yuan. With a minus sign, the institution owes it.
+    #[prost(string, tag = "4")]
+    pub unpaid: ::prost::alloc::string::String,
+    /// The latest month that it has.
+    #[prost(string, tag = "5")]
+    pub month: ::prost::alloc::string::String,
+    /// The due of that month, in yuan. It may have a minus sign.
+    #[prost(string, tag = "6")]
+    pub month_due: ::prost::alloc::string::String,
+    /// The number of its last disbursement.
+    #[prost(uint32, tag = "7")]
+    pub ordinal: u32,
+}
+impl ::prost::Name for PayeeAccount {
+    const NAME: &'static str = "PayeeAccount";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.PayeeAccount".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.PayeeAccount".into()
+    }
+}
+/// A request for disbursements.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListDisbursementsRequest {
+    /// The month: "2026-10".
+    #[prost(string, tag = "1")]
+    pub month: ::prost::alloc::string::String,
+    /// The province, by its two digits. It may be empty if `area` is given.
+    #[prost(string, tag = "2")]
+    pub province: ::prost::alloc::string::String,
+    /// A filter for one area, by its six digits. The agency of an area must name its own.
+    #[prost(string, tag = "3")]
+    pub area: ::prost::alloc::string::String,
+    /// The most rows of a page. 0 stands for 100, and 1000 is the limit.
+    #[prost(uint32, tag = "4")]
+    pub page_size: u32,
+    /// The `next_page_token` of the last page. Empty for the first page. All other fields must stay
+    /// the same.
+    #[prost(string, tag = "5")]
+    pub page_token: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "6")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for ListDisbursementsRequest {
+    const NAME: &'static str = "ListDisbursementsRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListDisbursementsRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListDisbursementsRequest".into()
+    }
+}
+/// A page of disbursements.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListDisbursementsResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The rows. A page may be empty although more follow.
+    #[prost(message, repeated, tag = "2")]
+    pub disbursements: ::prost::alloc::vec::Vec<Disbursement>,
+    /// The token for the next page. Empty on the last page.
+    #[prost(string, tag = "3")]
+    pub next_page_token: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ListDisbursementsResponse {
+    const NAME: &'static str = "ListDisbursementsResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListDisbursementsResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListDisbursementsResponse".into()
+    }
+}
+/// A row of a payment run, or an adjustment.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Disbursement {
+    /// The area that pays, by its six digits.
+    #[prost(string, tag = "1")]
+    pub area: ::prost::alloc::string::String,
+    /// The month of its run. An adjustment has that of the institution's last run.
+    #[prost(string, tag = "2")]
+    pub month: ::prost::alloc::string::String,
+    /// The payee.
+    #[prost(string, tag = "3")]
+    pub institution: ::prost::alloc::string::String,
+    /// Its number among the area's disbursements to this institution.
+    #[prost(uint32, tag = "4")]
+    pub ordinal: u32,
+    /// The amount, in yuan.
+    #[prost(string, tag = "5")]
+    pub amount: ::prost::alloc::string::String,
+    /// What has become of it.
+    #[prost(enumeration = "DisbursementState", tag = "6")]
+    pub state: i32,
+    /// The decision that has ordered it: "INDEX-PLACE".
+    #[prost(string, tag = "7")]
+    pub decision: ::prost::alloc::string::String,
+    /// The time of that decision.
+    #[prost(message, optional, tag = "8")]
+    pub at: ::core::option::Option<::prost_types::Timestamp>,
+    /// The case number of an adjustment.
+    #[prost(string, optional, tag = "9")]
+    pub file: ::core::option::Option<::prost::alloc::string::String>,
+}
+impl ::prost::Name for Disbursement {
+    const NAME: &'static str = "Disbursement";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Disbursement".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Disbursement".into()
+    }
+}
+/// A request for lowered bills.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListReductionsRequest {
+    /// The month: "2026-10".
+    #[prost(string, tag = "1")]
+    pub month: ::prost::alloc::string::String,
+    /// The province, by its two digits. It may be empty if `area` is given.
+    #[prost(string, tag = "2")]
+    pub province: ::prost::alloc::string::String,
+    /// A filter for one area, by its six digits. The agency of an area must name its own.
+    #[prost(string, tag = "3")]
+    pub area: ::prost::alloc::string::String,
+    /// The most rows of a page. 0 stands for 100, and 1000 is the limit.
+    #[prost(uint32, tag = "4")]
+    pub page_size: u32,
+    /// The `next_page_token` of the last page. Empty for the first page. All other fields must stay
+    /// the same.
+    #[prost(string, tag = "5")]
+    pub page_token: ::prost::alloc::string::String,
+    /// The consistency of the answer.
+    #[prost(message, optional, tag = "6")]
+    pub consistency: ::core::option::Option<Consistency>,
+}
+impl ::prost::Name for ListReductionsRequest {
+    const NAME: &'static str = "ListReductionsRequest";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListReductionsRequest".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListReductionsRequest".into()
+    }
+}
+/// A page of lowered bills.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListReductionsResponse {
+    /// The origin of the answer.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ReplyHeader>,
+    /// The rows. A page may be empty although more follow.
+    #[prost(message, repeated, tag = "2")]
+    pub reductions: ::prost::alloc::vec::Vec<Reduction>,
+    /// The token for the next page. Empty on the last page.
+    #[prost(string, tag = "3")]
+    pub next_page_token: ::prost::alloc::string::String,
+}
+impl ::prost::Name for ListReductionsResponse {
+    const NAME: &'static str = "ListReductionsResponse";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.ListReductionsResponse".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.ListReductionsResponse".into()
+    }
+}
+/// A bill that was lowered. It may be on several pages, and then the last one counts.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Reduction {
+    /// Its payment: "INDEX-PLACE".
+    #[prost(string, tag = "1")]
+    pub payment: ::prost::alloc::string::String,
+    /// The area that pays for it, by its six digits.
+    #[prost(string, tag = "2")]
+    pub area: ::prost::alloc::string::String,
+    /// The institution.
+    #[prost(string, tag = "3")]
+    pub institution: ::prost::alloc::string::String,
+    /// How much less stands for it now than at the end of the month, in yuan.
+    #[prost(string, tag = "4")]
+    pub reduced: ::prost::alloc::string::String,
+    /// The part of that which agencies have recovered, in yuan.
+    #[prost(string, tag = "5")]
+    pub recovered: ::prost::alloc::string::String,
+    /// The recovered aid that the institution has stopped claiming within the month, in yuan. With a minus sign, it claims
+    /// that again.
+    #[prost(string, tag = "6")]
+    pub waived: ::prost::alloc::string::String,
+}
+impl ::prost::Name for Reduction {
+    const NAME: &'static str = "Reduction";
+    const PACKAGE: &'static str = "gongji.v1";
+    fn full_name() -> ::prost::alloc::string::String {
+        "gongji.v1.Reduction".into()
+    }
+    fn type_url() -> ::prost::alloc::string::String {
+        "/gongji.v1.Reduction".into()
+    }
+}
 /// The kind of an entry with a reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
@@ -13001,6 +13512,96 @@ impl ClearingType {
         }
     }
 }
+/// Whether an area can have a payment run for a month.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum RunState {
+    /// Not specified.
+    Unspecified = 0,
+    /// It can.
+    Possible = 1,
+    /// The month is not closed.
+    MonthOpen = 2,
+    /// The month was closed before rule level 10, and is paid by its sheet.
+    BeforeRuns = 3,
+    /// A later month has had a run.
+    Superseded = 4,
+    /// The run of an earlier month lacks some of its payees.
+    EarlierIncomplete = 5,
+}
+impl RunState {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "RUN_STATE_UNSPECIFIED",
+            Self::Possible => "RUN_STATE_POSSIBLE",
+            Self::MonthOpen => "RUN_STATE_MONTH_OPEN",
+            Self::BeforeRuns => "RUN_STATE_BEFORE_RUNS",
+            Self::Superseded => "RUN_STATE_SUPERSEDED",
+            Self::EarlierIncomplete => "RUN_STATE_EARLIER_INCOMPLETE",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "RUN_STATE_UNSPECIFIED" => Some(Self::Unspecified),
+            "RUN_STATE_POSSIBLE" => Some(Self::Possible),
+            "RUN_STATE_MONTH_OPEN" => Some(Self::MonthOpen),
+            "RUN_STATE_BEFORE_RUNS" => Some(Self::BeforeRuns),
+            "RUN_STATE_SUPERSEDED" => Some(Self::Superseded),
+            "RUN_STATE_EARLIER_INCOMPLETE" => Some(Self::EarlierIncomplete),
+            _ => None,
+        }
+    }
+}
+/// The state of a disbursement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum DisbursementState {
+    /// Not specified.
+    Unspecified = 0,
+    /// The bank has not answered. It counts as paid meanwhile.
+    Ordered = 1,
+    /// The institution has the money.
+    Paid = 2,
+    /// The transfer has failed, so the amount is unpaid again.
+    Failed = 3,
+    /// The institution has paid the amount to the area.
+    Repaid = 4,
+    /// It pays nothing, and only adds the month to the account.
+    Empty = 5,
+}
+impl DisbursementState {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "DISBURSEMENT_STATE_UNSPECIFIED",
+            Self::Ordered => "DISBURSEMENT_STATE_ORDERED",
+            Self::Paid => "DISBURSEMENT_STATE_PAID",
+            Self::Failed => "DISBURSEMENT_STATE_FAILED",
+            Self::Repaid => "DISBURSEMENT_STATE_REPAID",
+            Self::Empty => "DISBURSEMENT_STATE_EMPTY",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "DISBURSEMENT_STATE_UNSPECIFIED" => Some(Self::Unspecified),
+            "DISBURSEMENT_STATE_ORDERED" => Some(Self::Ordered),
+            "DISBURSEMENT_STATE_PAID" => Some(Self::Paid),
+            "DISBURSEMENT_STATE_FAILED" => Some(Self::Failed),
+            "DISBURSEMENT_STATE_REPAID" => Some(Self::Repaid),
+            "DISBURSEMENT_STATE_EMPTY" => Some(Self::Empty),
+            _ => None,
+        }
+    }
+}
 /// Generated client implementations.
 pub mod query_client {
     #![allow(
@@ -13578,6 +14179,106 @@ pub mod query_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("gongji.v1.Query", "ListMovements"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Whether each area can have a payment run for a month.
+        pub async fn list_payment_runs(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListPaymentRunsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListPaymentRunsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListPaymentRuns",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListPaymentRuns"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// The accounts of institutions with the areas that pay them for a month.
+        pub async fn list_payee_accounts(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListPayeeAccountsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListPayeeAccountsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListPayeeAccounts",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListPayeeAccounts"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// What areas have paid their institutions in the runs of a month.
+        pub async fn list_disbursements(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListDisbursementsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListDisbursementsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListDisbursements",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListDisbursements"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// The bills up to a month that were lowered in ways that its movements do not show.
+        pub async fn list_reductions(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ListReductionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListReductionsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::counted::Counted::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/gongji.v1.Query/ListReductions",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("gongji.v1.Query", "ListReductions"));
             self.inner.unary(req, path, codec).await
         }
         /// A designated institution.
@@ -14483,6 +15184,46 @@ pub mod query_server {
             request: tonic::Request<super::ListMovementsRequest>,
         ) -> std::result::Result<
             tonic::Response<super::ListMovementsResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// Whether each area can have a payment run for a month.
+        async fn list_payment_runs(
+            &self,
+            request: tonic::Request<super::ListPaymentRunsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListPaymentRunsResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// The accounts of institutions with the areas that pay them for a month.
+        async fn list_payee_accounts(
+            &self,
+            request: tonic::Request<super::ListPayeeAccountsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListPayeeAccountsResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// What areas have paid their institutions in the runs of a month.
+        async fn list_disbursements(
+            &self,
+            request: tonic::Request<super::ListDisbursementsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListDisbursementsResponse>,
+            tonic::Status,
+        > {
+            Err(tonic::Status::unimplemented("Not yet implemented"))
+        }
+        /// The bills up to a month that were lowered in ways that its movements do not show.
+        async fn list_reductions(
+            &self,
+            request: tonic::Request<super::ListReductionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ListReductionsResponse>,
             tonic::Status,
         > {
             Err(tonic::Status::unimplemented("Not yet implemented"))
@@ -15687,6 +16428,186 @@ pub mod query_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ListMovementsSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/ListPaymentRuns" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListPaymentRunsSvc<T: Query>(pub Arc<T>);
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListPaymentRunsRequest>
+                    for ListPaymentRunsSvc<T> {
+                        type Response = super::ListPaymentRunsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListPaymentRunsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::list_payment_runs(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListPaymentRunsSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/ListPayeeAccounts" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListPayeeAccountsSvc<T: Query>(pub Arc<T>);
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListPayeeAccountsRequest>
+                    for ListPayeeAccountsSvc<T> {
+                        type Response = super::ListPayeeAccountsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListPayeeAccountsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::list_payee_accounts(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListPayeeAccountsSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/ListDisbursements" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListDisbursementsSvc<T: Query>(pub Arc<T>);
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListDisbursementsRequest>
+                    for ListDisbursementsSvc<T> {
+                        type Response = super::ListDisbursementsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListDisbursementsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::list_disbursements(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListDisbursementsSvc(inner);
+                        let codec = crate::counted::Counted::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/gongji.v1.Query/ListReductions" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListReductionsSvc<T: Query>(pub Arc<T>);
+                    impl<
+                        T: Query,
+                    > tonic::server::UnaryService<super::ListReductionsRequest>
+                    for ListReductionsSvc<T> {
+                        type Response = super::ListReductionsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ListReductionsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Query>::list_reductions(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListReductionsSvc(inner);
                         let codec = crate::counted::Counted::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

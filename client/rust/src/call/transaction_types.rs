@@ -541,3 +541,27 @@ impl TransactionType for pb::ReportSums {
         PbCall::ReportSums(self)
     }
 }
+
+impl TransactionType for pb::OrderDisbursement {
+    fn into_call(self) -> PbCall {
+        PbCall::OrderDisbursement(self)
+    }
+}
+
+impl TransactionType for pb::ReportDisbursement {
+    fn into_call(self) -> PbCall {
+        PbCall::ReportDisbursement(self)
+    }
+}
+
+impl TransactionType for pb::AdjustDisbursement {
+    fn into_call(self) -> PbCall {
+        PbCall::AdjustDisbursement(self)
+    }
+}
+
+impl TransactionType for pb::NameInstitution {
+    fn into_call(self) -> PbCall {
+        PbCall::NameInstitution(self)
+    }
+}

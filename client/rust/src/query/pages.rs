@@ -112,6 +112,26 @@ impl Pages<pb::ListClearingRequest> {
     }
 }
 
+/// The filter for lists about what areas pay their institutions.
+macro_rules! paid {
+    ($($question:ident),*) => {$(
+        impl Pages<pb::$question> {
+            /// Names the province that pays by its two digits, or one area by its six. It is required.
+            pub fn paid_by(mut self, office: impl Into<String>) -> Self {
+                let office = office.into();
+                if office.len() == 2 {
+                    self.question.province = office;
+                } else {
+                    self.question.area = office;
+                }
+                self
+            }
+        }
+    )*};
+}
+
+paid!(ListPaymentRunsRequest, ListPayeeAccountsRequest, ListDisbursementsRequest, ListReductionsRequest);
+
 impl Pages<pb::ListRelationsRequest> {
     /// Lists the relations and proposals that have ended instead.
     pub fn ended(mut self) -> Self {

@@ -122,6 +122,7 @@ impl Job {
                     | Call::ImportRelation(_)
                     | Call::ImportQuota(_)
                     | Call::RegisterInstitution(_)
+                    | Call::NameInstitution(_)
                     | Call::ReportExport(_)
                     | Call::ReportRepeated(_)
             ),

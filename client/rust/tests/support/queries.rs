@@ -51,6 +51,34 @@ impl Query for FakeNode {
         }))
     }
 
+    async fn list_payment_runs(
+        &self,
+        _: Request<pb::ListPaymentRunsRequest>,
+    ) -> Result<Response<pb::ListPaymentRunsResponse>, Status> {
+        Ok(Response::new(pb::ListPaymentRunsResponse::default()))
+    }
+
+    async fn list_payee_accounts(
+        &self,
+        _: Request<pb::ListPayeeAccountsRequest>,
+    ) -> Result<Response<pb::ListPayeeAccountsResponse>, Status> {
+        Ok(Response::new(pb::ListPayeeAccountsResponse::default()))
+    }
+
+    async fn list_disbursements(
+        &self,
+        _: Request<pb::ListDisbursementsRequest>,
+    ) -> Result<Response<pb::ListDisbursementsResponse>, Status> {
+        Ok(Response::new(pb::ListDisbursementsResponse::default()))
+    }
+
+    async fn list_reductions(
+        &self,
+        _: Request<pb::ListReductionsRequest>,
+    ) -> Result<Response<pb::ListReductionsResponse>, Status> {
+        Ok(Response::new(pb::ListReductionsResponse::default()))
+    }
+
     async fn list_obligations(
         &self,
         _: Request<pb::ListObligationsRequest>,

@@ -189,6 +189,19 @@ enum QueryTarget {
         #[arg(long, value_name = "AREA", value_parser = scope::area)]
         area: Option<String>,
     },
+    /// What a province or an area has paid its institutions in the payment runs of a month
+    #[command(group = clap::ArgGroup::new("office").required(true))]
+    Disbursements {
+        /// The month, such as 2026-10
+        #[arg(value_parser = month)]
+        month: String,
+        /// The province: 32
+        #[arg(long, group = "office", value_parser = scope::province)]
+        province: Option<String>,
+        /// The area: 320500
+        #[arg(long, group = "office", value_parser = scope::area)]
+        area: Option<String>,
+    },
     /// The payables and receivables of all provinces for a month
     Positions {
         /// The month, such as 2026-10

@@ -134,6 +134,7 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
     let further = further.flat_map(|(key, payments)| payments.into_iter().map(move |payment| (key, payment)));
     steps.scan_records(further, |auditor, premiums| auditor.check_premiums(premiums))?;
     steps.check_clearing()?;
+    steps.check_disbursements()?;
     steps.run_step(0, |auditor| auditor.check_indexes())?;
     Some(steps.audit)
 }
@@ -151,7 +152,11 @@ impl StepwiseAudit<'_> {
         self.source.state()
     }
 
-    fn run_step(&mut self, records: usize, check: impl FnOnce(&mut Auditor<'_, '_>)) -> Option<()> {
+    pub(super) fn run_step(
+        &mut self,
+        records: usize,
+        check: impl FnOnce(&mut Auditor<'_, '_>),
+    ) -> Option<()> {
         let StepwiseAudit { source, audit, sums, totals } = self;
         check(&mut Auditor { state: source.state(), audit, sums, totals });
         source.step_done(records).then_some(())
@@ -170,7 +175,7 @@ impl StepwiseAudit<'_> {
     }
 
     /// Checks all records of an evictable map, a batch in each step.
-    fn scan_records<T>(
+    pub(super) fn scan_records<T>(
         &mut self,
         mut records: impl Iterator<Item = T>,
         check: fn(&mut Auditor<'_, '_>, &[T]),

@@ -183,6 +183,8 @@ pub(super) struct InMemoryTotals {
     pub(super) usages: BTreeMap<(Month, Province), u128>,
     /// The open advances of each fund.
     pub(super) drawn: BTreeMap<Province, i128>,
+    /// The sum and the number of disbursements, less those that the accounts of institutions have.
+    pub(super) disbursed: BTreeMap<Province, (i128, i64)>,
     /// The payments that must claim a bill, less those that do.
     pub(super) unclaimed_bills: i64,
     /// The institutions that were looked up. Each has many payments.

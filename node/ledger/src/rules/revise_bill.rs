@@ -19,7 +19,7 @@ use crate::decision::{Event, Events, Refusal, Skipped};
 use crate::id::{Institution, MedType, Person, Reference};
 use crate::level;
 use crate::money::Fen;
-use crate::state::{BillAid, Issuer, Payee, PaymentNo, RefundNo, RevisionRecord, Shortfall, State};
+use crate::state::{BillAid, Issuer, Payee, PaymentNo, RefundNo, RevisionRecord, Shortfall, State, Waiver};
 use alloc::boxed::Box;
 use serde::{Deserialize, Serialize};
 
@@ -94,7 +94,9 @@ impl TransactionType for ReviseBill {
         if let (Some(former), Some(last)) = (standing.last, payment) {
             debt::update_after_revision(state, former, last);
         }
-        events.push(bill_revised_event(revision, state.bill_aid(issuer, bill)));
+        let revised = state.bill_aid(issuer, bill);
+        note_waiver(state, standing, revised);
+        events.push(bill_revised_event(revision, revised));
         Ok(events)
     }
 }
@@ -300,6 +302,14 @@ impl ReviseBill {
             invoice: None,
             replaces: None,
         })
+    }
+}
+
+/// Records a change of the recovered aid that a bill claims (rule `disbursement-claim`).
+fn note_waiver(state: &mut State, before: BillAid, after: BillAid) {
+    let [from, to] = [before, after].map(|aid| aid.stated.saturating_sub(aid.net));
+    if let Some(payment) = after.last.filter(|_| from != to && state.rule_level() >= level::PAYMENT_RUNS) {
+        state.waivers.set(state.position, Waiver { payment, at: state.now, from, to });
     }
 }
 

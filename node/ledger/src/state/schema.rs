@@ -75,6 +75,10 @@ pub(super) static TABLE_SPECS: &[TableSpec] = &[
     table(56, level::REVISION_REASONS, &Field(|s| &s.shortfalls, |s| &mut s.shortfalls)),
     table(57, level::RESTORE_CHECKLISTS, &Field(|s| &s.program_reports, |s| &mut s.program_reports)),
     table(58, level::RESTORE_CHECKLISTS, &Field(|s| &s.sums_reports, |s| &mut s.sums_reports)),
+    table(59, level::PAYMENT_RUNS, &Field(|s| &s.payee_accounts, |s| &mut s.payee_accounts)),
+    table(60, level::PAYMENT_RUNS, &Field(|s| &s.disbursements, |s| &mut s.disbursements)),
+    table(61, level::PAYMENT_RUNS, &Field(|s| &s.waivers, |s| &mut s.waivers)),
+    table(62, level::PAYMENT_RUNS, &Field(|s| &s.institution_names, |s| &mut s.institution_names)),
 ];
 
 // The numbers of the tables whose records are in indexes.

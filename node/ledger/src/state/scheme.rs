@@ -1,7 +1,7 @@
 //! Records of governance: provinces, areas, institutions, calendars and prices. Also the ledger's own
 //! metadata.
 
-use super::{PersonNo, PersonRecord, State, Suspension};
+use super::{PersonNo, PersonRecord, RunProgress, State, Suspension};
 use crate::codec;
 use crate::command::{AreaTerms, InstitutionKind, Keeping, KinshipScope, ProvinceTerms, Tariff};
 use crate::id::{Area, Institution, Position, Province};
@@ -219,6 +219,9 @@ pub struct AreaRecord {
     /// The terms for quotas, each with its effective date. They are sorted by date, and later
     /// versions come last.
     pub terms: Vec<(Stamp, AreaTerms)>,
+    /// Its latest payment run, from `level::PAYMENT_RUNS` on.
+    #[serde(with = "codec::later")]
+    pub payment_run: Option<RunProgress>,
 }
 
 impl AreaRecord {

@@ -1,6 +1,7 @@
 //! Identifiers. Each has its own type, so that no two can be confused.
 
 use crate::level;
+use alloc::string::String;
 use core::fmt;
 use core::hash::{Hash, Hasher};
 use serde::de::{Error, SeqAccess, Visitor};
@@ -135,6 +136,10 @@ impl TryFrom<(u64, u32)> for Institution {
 }
 
 impl Institution {
+    /// The bounds of all codes, for ranges of keys.
+    pub(crate) const MIN: Institution = Institution([0; 12]);
+    pub(crate) const MAX: Institution = Institution([u8::MAX; 12]);
+
     /// The institution with this code, if the code is well-formed.
     pub fn new(code: &str) -> Option<Institution> {
         Institution::from_bytes(code.as_bytes().try_into().ok()?)
@@ -333,22 +338,26 @@ impl Serialize for Reference {
     }
 }
 
-/// Parses the borrowed text. Decoding into a `String` would allocate whatever length the input claims.
+/// Parses borrowed text with a function, and says what it should be. Decoding into a `String` would allocate
+/// whatever length the input claims.
+struct CheckedText<T>(fn(&str) -> Option<T>, &'static str);
+
+impl<T> Visitor<'_> for CheckedText<T> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.1)
+    }
+
+    fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
+        let CheckedText(parse, what) = self;
+        parse(text).ok_or_else(|| E::custom(format_args!("not the form of {what}")))
+    }
+}
+
 impl<'de> Deserialize<'de> for Reference {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Reference, D::Error> {
-        struct Text;
-        impl Visitor<'_> for Text {
-            type Value = Reference;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a reference")
-            }
-
-            fn visit_str<E: Error>(self, text: &str) -> Result<Reference, E> {
-                Reference::new(text).ok_or_else(|| E::custom("not the form of a reference"))
-            }
-        }
-        deserializer.deserialize_str(Text)
+        deserializer.deserialize_str(CheckedText(Reference::new, "a reference"))
     }
 }
 
@@ -369,6 +378,33 @@ impl Reference {
     /// The reference as text.
     pub fn as_str(&self) -> &str {
         unpad(&self.0)
+    }
+}
+
+/// The name of an institution (`fixmedins_name`): 1 to 200 characters on one line, without spaces around.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct InstitutionName(String);
+
+impl InstitutionName {
+    const MAX_CHARS: usize = 200;
+
+    /// The name, if it is well-formed.
+    pub fn new(text: &str) -> Option<InstitutionName> {
+        let is_valid = (1..=Self::MAX_CHARS).contains(&text.chars().count())
+            && text.trim() == text
+            && !text.contains(char::is_control);
+        is_valid.then(|| InstitutionName(text.into()))
+    }
+
+    /// The name as text.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl<'de> Deserialize<'de> for InstitutionName {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<InstitutionName, D::Error> {
+        deserializer.deserialize_str(CheckedText(InstitutionName::new, "the name of an institution"))
     }
 }
 

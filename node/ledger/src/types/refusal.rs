@@ -129,6 +129,16 @@ refusals! {
     FundExceeded = 711,
     /// The payer's province has not asked to take back this amount.
     RecallDiffers = 712,
+    /// The month cannot have a payment run: it is too early, or the run of an earlier month is incomplete.
+    RunOutOfOrder = 713,
+    /// The number is not the next one of the institution's account.
+    DisbursementOutdated = 714,
+    /// The amount is larger than what the institution's account has unpaid.
+    DisbursementExceeded = 715,
+    /// The area has no such disbursement, or none to this institution.
+    DisbursementUnknown = 716,
+    /// The disbursement waits for no answer, or the adjustment is recorded already.
+    DisbursementRecorded = 717,
     // Persons and accounts (4xx).
     /// The amount is zero.
     AmountZero = 401,

@@ -223,7 +223,10 @@ impl Coverage {
         let given = |refusal| {
             self.refused(refusal) > 0 || only_skips.contains(&refusal) && self.skipped.contains(&refusal)
         };
-        let refusals = Refusal::ALL.iter().filter(|refusal| !given(**refusal));
+        // Payment runs have random histories of their own, in `disbursements.rs`.
+        let of_runs = Refusal::RunOutOfOrder.number()..=Refusal::DisbursementRecorded.number();
+        let refusals =
+            Refusal::ALL.iter().filter(|refusal| !given(**refusal) && !of_runs.contains(&refusal.number()));
         // These months have so few debts that they close at once.
         let events = variant_names::<Event>().iter().filter(|event| **event != "PeriodClosing");
         let events = events.filter(|event| !self.events.contains_key(**event));

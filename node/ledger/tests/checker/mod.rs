@@ -106,7 +106,7 @@ impl Checker {
         }
     }
 
-    fn entry(&mut self, transactions: Vec<Transaction>, report: &mut Coverage) -> CheckResult {
+    pub fn entry(&mut self, transactions: Vec<Transaction>, report: &mut Coverage) -> CheckResult {
         let stamp = self.sender.stamp;
         let at = At { index: self.log.len() as u64 + 1, stamp: Stamp(stamp) };
         self.in_dry_run.interrupt_dry_runs(at, &transactions);

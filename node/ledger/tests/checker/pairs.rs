@@ -165,6 +165,7 @@ fn transition(transaction_type: TransactionType) -> Option<Transition> {
         | FundPrepayment | AdjustPrepayment | SetTimeBack | SetAreaTerms | SetProvinceTerms
         | ActivateRules | SetAccountKeeping | SetRestrictions | ReportExport | Plain => return None,
         SetPersonKeys | ReportCaughtUp | ReportLostBill | ReportRepeated | ReportSums => return None,
+        OrderDisbursement | ReportDisbursement | AdjustDisbursement | NameInstitution => return None,
         DateDeath | RevokeDeath | MoveInstitution | ReplaceInstitution | MergeArea | ReturnPayout
         | RecallClearing | ConfirmRecall | RecallPrepayment => return None,
         // These count as their equivalent transaction types.

@@ -118,11 +118,12 @@ pub fn transaction_types_of_agencies() -> BTreeSet<String> {
         text.split_once("| transaction | national | province | agency |").expect("the table of rights");
     let rows = table_rows(table).filter(|cells| cells.iter().skip(1).take(3).any(|cell| !cell.is_empty()));
     // Programs send these, and the next one replaces a wrong one.
+    let is_replaced = |name: &str| {
+        name.starts_with("report_") || ["revise_bill", "set_person_keys", "name_institution"].contains(&name)
+    };
+    // Disbursements record what a bank has done. The scripts play their adjustments.
     rows.flat_map(|cells| transaction_types(cells[0]))
-        .filter(|transaction_type| {
-            !["revise_bill", "report_export", "set_person_keys", "report_caught_up", "report_repeated"]
-                .contains(&&**transaction_type)
-        })
+        .filter(|name| !is_replaced(name) && !name.ends_with("_disbursement"))
         .collect()
 }
 

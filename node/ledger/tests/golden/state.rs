@@ -56,7 +56,7 @@ fn registers(state: &mut State) {
     record.scopes.push((AT, KinshipScope::Wide));
     record.terms.push((AT, province_terms()));
     let openings = vec![(Stamp(1), None), (Stamp(2), Some(Stamp(3)))];
-    state.areas.set(area, AreaRecord { openings, terms: vec![(AT, area_terms())] });
+    state.areas.set(area, AreaRecord { openings, terms: vec![(AT, area_terms())], payment_run: None });
     let kind = InstitutionKind::Pharmacy;
     let suspended = Some(suspension());
     state.institutions.add(
@@ -353,6 +353,26 @@ fn bills(state: &mut State, beneficiary: PersonNo) {
     state
         .debt_changes
         .set(REFUND.0, DebtChange { payment, at: AT, from: fen(914), to: fen(915), file: file() });
+    state.waivers.set(REFUND.0, ledger::state::Waiver { payment, at: AT, from: fen(917), to: fen(918) });
+    let (zhengzhou, month) = (area(410_100), AT.month());
+    let account = ledger::state::PayeeAccount {
+        unpaid: -919,
+        month,
+        due: 920,
+        disbursements: 3,
+        adjusted: Some(file()),
+    };
+    state.payee_accounts.set((zhengzhou, hospital()), account);
+    let disbursement = ledger::state::DisbursementRecord {
+        position: HOLD.0,
+        at: AT,
+        due: -921,
+        amount: fen(922),
+        state: ledger::state::DisbursementState::Empty,
+        file: Some(file()),
+    };
+    state.disbursements.set((zhengzhou, month, hospital(), 3), disbursement);
+    state.institution_names.set(hospital(), ledger::id::InstitutionName::new("示例医院").expect("a name"));
     let skipped = vec![Skipped { relation: RELATION, reason: Refusal::QuotaUsedUp }];
     state.shortfalls.set(
         (Issuer::Institution(hospital()), Reference::new("S-2").expect("a name")),

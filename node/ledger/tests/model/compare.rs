@@ -147,7 +147,11 @@ impl Model {
         });
         same!(areas, self.areas.len(), |area| {
             let terms = self.area_terms.get(&area).map_or(vec![], |terms| by_date(terms));
-            Some(AreaRecord { openings: by_date(self.areas.get(&area)?), terms })
+            Some(AreaRecord {
+                openings: by_date(self.areas.get(&area)?),
+                terms,
+                payment_run: self.payment_run(area),
+            })
         });
         same!(institutions, self.institutions.len(), |institution| self
             .institutions
@@ -212,6 +216,16 @@ impl Model {
                 to: fen(to),
                 file,
             })
+        });
+        same!(waivers, self.waivers.len(), |position| {
+            let super::disbursements::Waiver { payment, at, from, to } = *self.waivers.get(&position)?;
+            Some(state::Waiver { payment: state.payments.find(payment)?, at, from: fen(from), to: fen(to) })
+        });
+        same_on_shelf!(disbursements, self.disbursements.len(), |key| {
+            self.disbursements.iter().find(|row| row.key == key).map(|row| row.record)
+        });
+        same_on_shelf!(institution_names, self.institution_names.len(), |code| {
+            self.institution_names.get(&code).cloned()
         });
         same!(exports, self.exports.len(), |office| self.exports.get(&office).copied());
         same!(export_files, self.export_files.len(), |file| self.export_files.get(&file).copied());

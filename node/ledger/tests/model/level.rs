@@ -78,3 +78,4 @@ pub const RESIDENTS_MOVE: u16 = 10;
 pub const REVISION_REASONS: u16 = 10;
 pub const SUSPENSIONS_KEEP_KIND: u16 = 10;
 pub const WITHDRAWALS: u16 = 10;
+pub const PAYMENT_RUNS: u16 = 10;

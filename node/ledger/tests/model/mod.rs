@@ -15,6 +15,7 @@ mod compare;
 mod corrections;
 mod coverage;
 mod direct;
+mod disbursements;
 mod enrolment;
 mod hints;
 mod history;
@@ -256,6 +257,9 @@ pub struct Model {
     pub catch_up: BTreeMap<Province, ledger::state::CatchUp>,
     pub program_reports: BTreeMap<(Caller, ledger::Reference), ledger::state::ProgramReport>,
     pub sums_reports: BTreeMap<ledger::Institution, Vec<ledger::state::SumsReport>>,
+    pub disbursements: Vec<disbursements::Disbursement>,
+    pub waivers: BTreeMap<Position, disbursements::Waiver>,
+    pub institution_names: BTreeMap<Institution, ledger::id::InstitutionName>,
     pub lost_bills: BTreeMap<(ledger::Institution, ledger::Reference), Stamp>,
     pub cases: BTreeMap<CaseId, CaseRecord>,
     pub portability: BTreeMap<Position, PortabilityRecord>,
@@ -332,6 +336,9 @@ impl Model {
             lost_bills: BTreeMap::new(),
             program_reports: BTreeMap::new(),
             sums_reports: BTreeMap::new(),
+            disbursements: Vec::new(),
+            waivers: BTreeMap::new(),
+            institution_names: BTreeMap::new(),
             cases: BTreeMap::new(),
             portability: BTreeMap::new(),
             periods: BTreeMap::new(),

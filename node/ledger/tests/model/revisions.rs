@@ -1,6 +1,7 @@
 //! Bills whose issuers say what should stand.
 
 use super::cancellations::may_be_done;
+use super::disbursements::Waiver;
 use super::records::RefundRecord;
 use super::refunds::refundable;
 use super::retention::is_in_doubt;
@@ -153,6 +154,7 @@ impl Model {
         let wanted = self.wanted(caller, params);
         let recoveries = self.recoveries(key);
         let standing = self.aid(last);
+        let claimed = self.stated(key) - standing;
         self.check_identity_of_bill(caller, params, last, sent)?;
         let is_recovered = last.is_some_and(|id| self.has_standing_recovery(id));
         refuse_if(is_recovered && params.premium.is_none(), Refusal::BillRecovered)?;
@@ -201,6 +203,9 @@ impl Model {
         let aid = self.aid(last);
         let least = if is_exact { wanted } else { standing.min(wanted) };
         assert!((least..=wanted).contains(&aid), "{params:?} leads from {standing} to {aid}");
+        let waiver = |payment| Waiver { payment, at: self.now, from: claimed, to: self.stated(key) - aid };
+        let waiver = last.map(waiver).filter(|it| it.from != it.to && self.rule_level >= level::PAYMENT_RUNS);
+        self.waivers.extend(waiver.map(|waiver| (at, waiver)));
         events.push(self.bill_revised(key));
         Ok(events)
     }

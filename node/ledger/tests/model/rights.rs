@@ -127,6 +127,10 @@ pub(super) fn kind_may_send(caller: &Caller, call: &Call) -> bool {
         }
         Call::ReportLostBill(_) | Call::ReportSums(_) => is_institution,
         Call::ReportRepeated(_) => is_agency(caller),
+        Call::OrderDisbursement(OrderDisbursement { area, .. })
+        | Call::ReportDisbursement(ReportDisbursement { area, .. })
+        | Call::AdjustDisbursement(AdjustDisbursement { area, .. }) => acts_for(caller, *area),
+        Call::NameInstitution(params) => params.institution.province().map(Caller::Province) == Some(*caller),
         Call::AbandonTransfer(_) => is_agency(caller) || is_person,
         Call::Suspend(_) | Call::LiftSuspension(_) => {
             matches!(caller, Caller::National | Caller::Province(_))

@@ -187,6 +187,10 @@ impl Sender {
             | TransactionType::ReportLostBill
             | TransactionType::ReportRepeated
             | TransactionType::ReportSums
+            | TransactionType::OrderDisbursement
+            | TransactionType::ReportDisbursement
+            | TransactionType::AdjustDisbursement
+            | TransactionType::NameInstitution
             | TransactionType::Plain => self.by_fields(model, plan),
             TransactionType::Tick => (Caller::Node, Call::Tick(Tick)),
             TransactionType::SetTimeBack => (Caller::National, Call::SetTimeBack(SetTimeBack)),

@@ -149,6 +149,10 @@ transaction_types! {
     0 WithdrawRecovery,
     0 ReportRepeated,
     0 ReportSums,
+    0 OrderDisbursement,
+    0 ReportDisbursement,
+    0 AdjustDisbursement,
+    0 NameInstitution,
 }
 
 /// The start of a history.

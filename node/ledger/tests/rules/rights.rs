@@ -235,6 +235,7 @@ fn commands() -> Vec<(String, Roles)> {
         ("track-cancellation payment=P reference=C1 step=sent".into(), &[("hospital", THE_PAYEE)]),
         ("recover payment=P".into(), &[("41", OF_THE_PAYEE), ("zhengzhou", OF_THE_PAYEE)]),
         ("withdraw-recovery recovery=P".into(), &[("41", OF_THE_PAYEE), ("zhengzhou", OF_THE_PAYEE)]),
+        ("name-institution institution=hospital name=A".into(), &[("41", ITS_OWN)]),
         ("move-institution institution=hospital area=luoyang".into(), &[("41", ITS_OWN)]),
         ("replace-institution institution=pharmacy successor=kiosk".into(), &[("41", ITS_OWN)]),
         ("merge-area area=suzhou pool=lianyungang month=2026-04".into(), &[("32", ITS_OWN)]),

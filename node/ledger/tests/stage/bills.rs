@@ -1,12 +1,12 @@
 //! Describes bills as they stand, the debts for them, and the money of relations.
 
 use super::Stage;
-use super::names::{Result, month, person};
+use super::names::{Result, area, month, person};
 use super::print::{area_name, date_time, record_name};
 use ledger::query::bills::{self, Row};
 use ledger::query::movements::{Movement, MovementKind, PageLimits, Sources, page_of};
 use ledger::query::sources::Obstacle;
-use ledger::query::{history, relations};
+use ledger::query::{disbursements, history, relations};
 use ledger::state::{RelationNo, Selection};
 use ledger::{RefundId, RelationId};
 use std::fmt::Write;
@@ -76,6 +76,21 @@ pub fn debts(stage: &Stage, of: &str, out: &mut String) -> Result<()> {
     }
     if rows.is_empty() {
         writeln!(out, "{of}: no debt has changed").expect("text");
+    }
+    Ok(())
+}
+
+pub fn payees(stage: &Stage, name: &str, of: &str, out: &mut String) -> Result<()> {
+    let (state, areas, month) = (&stage.state, [area(name)?], month(of)?);
+    writeln!(out, "{name} {of}: {:?}", state.run_state(areas[0], month)).expect("text");
+    for ((_, institution), account) in disbursements::accounts(state, &areas, None) {
+        writeln!(out, "{}: unpaid {}", institution.as_str(), account.unpaid).expect("text");
+    }
+    for bill in disbursements::reductions(state, month, &areas, None, usize::MAX).bills {
+        let (name, reduced, recovered) =
+            (record_name(stage, bill.payment.0), bill.reduced.get(), bill.recovered.get());
+        writeln!(out, "{name}: reduced {reduced}, recovered {recovered}, waived {}", bill.waived)
+            .expect("text");
     }
     Ok(())
 }

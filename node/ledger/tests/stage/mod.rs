@@ -29,6 +29,7 @@
 //! money RELATION             where the money of a relation is
 //! lowered RECOVERY           the bill of a recovery if it was lowered since, and the patient's later bills there
 //! debts MONTH                the changes of the areas' debts for withdrawn recoveries
+//! payees AREA MONTH          the accounts of the institutions, and the bills that were lowered
 //! feed NAME                  the parties and postings of the transaction with this name
 //! book PROVINCE              what the own book of a province must show
 //! movements MONTH            the changes of debts between areas
@@ -88,6 +89,8 @@ pub struct Stage {
     pub named: BTreeMap<String, Position>,
     /// The transactions with a name that were done.
     pub done: BTreeMap<Position, (EventContext, Events)>,
+    /// All entries so far.
+    pub log: Vec<(At, Vec<Transaction>)>,
     /// True between the commands of `steps`. Only the last one is audited.
     skip_audit: bool,
 }
@@ -110,6 +113,7 @@ impl Stage {
             sent: BTreeMap::new(),
             named: BTreeMap::new(),
             done: BTreeMap::new(),
+            log: Vec::new(),
             skip_audit: false,
         }
     }
@@ -230,6 +234,7 @@ impl Stage {
             }
             self.write_answer(answer, out);
         }
+        self.log.push((at, transactions));
         if !self.skip_audit {
             self.audit(out);
         }

@@ -23,6 +23,7 @@ pub const VIEWS: &[(&str, usize)] = &[
     ("money", 1),
     ("movements", 1),
     ("history", 1),
+    ("payees", 2),
     ("report", 1),
     ("reconcile", 2),
     ("positions", 1),
@@ -43,6 +44,7 @@ pub fn view(stage: &Stage, words: &[&str], out: &mut String) -> Result<()> {
         }
         ["bills", who] => super::bills::of_person(stage, who, out),
         ["debts", of] => super::bills::debts(stage, of, out),
+        ["payees", area, of] => super::bills::payees(stage, area, of, out),
         ["lowered", recovery] => super::bills::lowered(stage, recovery, out),
         ["money", of] => super::bills::money(stage, of, out),
         ["book", of] => book_accounts(stage, of, out),

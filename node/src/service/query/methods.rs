@@ -155,6 +155,38 @@ impl pb::query_server::Query for QueryService {
         query.answer(asked, |call, request| async move { call.list_movements(request).await }).await
     }
 
+    async fn list_payment_runs(
+        &self,
+        asked: Request<pb::ListPaymentRunsRequest>,
+    ) -> Answered<Response<pb::ListPaymentRunsResponse>> {
+        let query = OpenQuery::new(&self.shared, Viewer::of(&asked)?);
+        query.answer(asked, |call, request| async move { call.list_payment_runs(request).await }).await
+    }
+
+    async fn list_payee_accounts(
+        &self,
+        asked: Request<pb::ListPayeeAccountsRequest>,
+    ) -> Answered<Response<pb::ListPayeeAccountsResponse>> {
+        let query = OpenQuery::new(&self.shared, Viewer::of(&asked)?);
+        query.answer(asked, |call, request| async move { call.list_payee_accounts(request).await }).await
+    }
+
+    async fn list_disbursements(
+        &self,
+        asked: Request<pb::ListDisbursementsRequest>,
+    ) -> Answered<Response<pb::ListDisbursementsResponse>> {
+        let query = OpenQuery::new(&self.shared, Viewer::of(&asked)?);
+        query.answer(asked, |call, request| async move { call.list_disbursements(request).await }).await
+    }
+
+    async fn list_reductions(
+        &self,
+        asked: Request<pb::ListReductionsRequest>,
+    ) -> Answered<Response<pb::ListReductionsResponse>> {
+        let query = OpenQuery::new(&self.shared, Viewer::of(&asked)?);
+        query.answer(asked, |call, request| async move { call.list_reductions(request).await }).await
+    }
+
     async fn get_institution(
         &self,
         asked: Request<pb::GetInstitutionRequest>,

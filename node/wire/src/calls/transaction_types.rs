@@ -155,6 +155,18 @@ pub fn call_from_proto(call: &PbCall) -> Result<Call, BadField> {
         }
         PbCall::ReportRepeated(message) => ("report_repeated", Read::read(message).map(Call::ReportRepeated)),
         PbCall::ReportSums(message) => ("report_sums", Read::read(message).map(Call::ReportSums)),
+        PbCall::OrderDisbursement(message) => {
+            ("order_disbursement", Read::read(message).map(Call::OrderDisbursement))
+        }
+        PbCall::ReportDisbursement(message) => {
+            ("report_disbursement", Read::read(message).map(Call::ReportDisbursement))
+        }
+        PbCall::AdjustDisbursement(message) => {
+            ("adjust_disbursement", Read::read(message).map(Call::AdjustDisbursement))
+        }
+        PbCall::NameInstitution(message) => {
+            ("name_institution", Read::read(message).map(Call::NameInstitution))
+        }
     };
     result.map_err(|error| error.within(name))
 }
@@ -251,6 +263,10 @@ pub fn call_to_proto(call: &Call) -> PbCall {
         Call::WithdrawRecovery(payload) => PbCall::WithdrawRecovery(payload.write()),
         Call::ReportRepeated(payload) => PbCall::ReportRepeated(payload.write()),
         Call::ReportSums(payload) => PbCall::ReportSums(payload.write()),
+        Call::OrderDisbursement(payload) => PbCall::OrderDisbursement(payload.write()),
+        Call::ReportDisbursement(payload) => PbCall::ReportDisbursement(payload.write()),
+        Call::AdjustDisbursement(payload) => PbCall::AdjustDisbursement(payload.write()),
+        Call::NameInstitution(payload) => PbCall::NameInstitution(payload.write()),
     }
 }
 
@@ -330,6 +346,10 @@ conversions! {
     WithdrawRecovery { recovery, file }
     ReportRepeated { program, restored_at }
     ReportSums { day, classes, agree }
+    OrderDisbursement { institution, area, month, ordinal, charged, refunded, amount, payees }
+    ReportDisbursement { institution, area, month, ordinal, failed }
+    AdjustDisbursement { institution, area, amount, repaid, file }
+    NameInstitution { institution, name }
 }
 
 /// A random call of each transaction type.
@@ -425,5 +445,9 @@ pub fn random_calls(source: &mut RandomSource) -> Vec<Call> {
         Call::WithdrawRecovery(Random::random(source)),
         Call::ReportRepeated(Random::random(source)),
         Call::ReportSums(Random::random(source)),
+        Call::OrderDisbursement(Random::random(source)),
+        Call::ReportDisbursement(Random::random(source)),
+        Call::AdjustDisbursement(Random::random(source)),
+        Call::NameInstitution(Random::random(source)),
     ]
 }

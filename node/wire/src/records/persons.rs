@@ -123,6 +123,7 @@ pub fn institution_to_proto(state: &State, institution: RecordNo<InstitutionReco
         area: format_area(state.effective_area(record.area)),
         successor: record.successor().write(),
         predecessors: record.predecessors().iter().copied().map(format_institution).collect(),
+        name: state.institution_names.get(state.institutions.key(institution)).map(|name| name.write()),
         wallet_open: record.wallet_open,
         suspension: record.suspended.map(suspension_to_proto),
     }

@@ -147,6 +147,9 @@ random_values! {
             return reference;
         }
     };
+    ledger::id::InstitutionName: |rng| {
+        text::parse_institution_name(&format!("{}医院", text_of(rng, 1..=16, LETTERS))).expect("a name")
+    };
     ledger::id::KeyFingerprint: |rng| ledger::id::KeyFingerprint(rng.random());
     ledger::id::FileDigest: |rng| ledger::id::FileDigest(rng.random());
     Digest: |rng| Digest::of(&rng.random::<u64>().to_be_bytes(), &[]);

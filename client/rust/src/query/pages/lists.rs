@@ -96,6 +96,46 @@ impl Client {
         Pages { client: self.clone(), question, ended: false }
     }
 
+    /// Whether each area can have a payment run for a month.
+    pub fn payment_runs(&self, month: impl Into<String>) -> Pages<pb::ListPaymentRunsRequest> {
+        let question = pb::ListPaymentRunsRequest {
+            month: month.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
+    /// The accounts of institutions with the areas that pay them for a month.
+    pub fn payee_accounts(&self, month: impl Into<String>) -> Pages<pb::ListPayeeAccountsRequest> {
+        let question = pb::ListPayeeAccountsRequest {
+            month: month.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
+    /// What areas have paid their institutions in the runs of a month.
+    pub fn disbursements(&self, month: impl Into<String>) -> Pages<pb::ListDisbursementsRequest> {
+        let question = pb::ListDisbursementsRequest {
+            month: month.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
+    /// The bills up to a month that were lowered in ways that its movements do not show.
+    pub fn reductions(&self, month: impl Into<String>) -> Pages<pb::ListReductionsRequest> {
+        let question = pb::ListReductionsRequest {
+            month: month.into(),
+            consistency: self.consistency.into(),
+            ..Default::default()
+        };
+        Pages { client: self.clone(), question, ended: false }
+    }
+
     /// The designated institutions of a province, in the order of their registration.
     pub fn institutions(&self, province: impl Into<String>) -> Pages<pb::ListInstitutionsRequest> {
         let question = pb::ListInstitutionsRequest {
@@ -332,6 +372,94 @@ impl PagedQuestion for pb::ListMovementsRequest {
     ) -> Result<Page<Self::Row>, tonic::Status> {
         let answer = querying(channel).list_movements(client.request(self, limit)).await?.into_inner();
         Ok((answer.header, answer.movements, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListPaymentRunsRequest {
+    type Row = pb::PaymentRun;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_payment_runs(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.payment_runs, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListPayeeAccountsRequest {
+    type Row = pb::PayeeAccount;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_payee_accounts(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.payee_accounts, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListDisbursementsRequest {
+    type Row = pb::Disbursement;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_disbursements(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.disbursements, answer.next_page_token))
+    }
+}
+
+impl PagedQuestion for pb::ListReductionsRequest {
+    type Row = pb::Reduction;
+
+    fn size(&mut self, rows: u32) {
+        self.page_size = rows;
+    }
+
+    fn turn(&mut self, token: String) {
+        self.page_token = token;
+    }
+
+    async fn ask(
+        self,
+        client: &Client,
+        channel: Channel,
+        limit: Duration,
+    ) -> Result<Page<Self::Row>, tonic::Status> {
+        let answer = querying(channel).list_reductions(client.request(self, limit)).await?.into_inner();
+        Ok((answer.header, answer.reductions, answer.next_page_token))
     }
 }
 

@@ -2,7 +2,10 @@
 
 use super::records::Record;
 use super::runner::{Listing, PAGE_ROWS, QueryResult, QueryRunner, ask, pages, u64_field};
-use super::tables::{BILL_COLUMNS, GRANT_COLUMNS, OBLIGATION_COLUMNS, PAYMENT, payments_table, rows, table};
+use super::tables::{
+    BILL_COLUMNS, DISBURSEMENT_COLUMNS, GRANT_COLUMNS, OBLIGATION_COLUMNS, PAYMENT, payments_table, rows,
+    table,
+};
 use super::{Premium, QueryTarget, RelationSide, clearing, overview, payment, person};
 use crate::cli_error::{CliError, Exit};
 use crate::show;
@@ -82,6 +85,12 @@ impl QueryRunner {
                 };
                 let listing = pages!(self.list_obligations(request) -> "obligations");
                 listing.with_table("obligations", &OBLIGATION_COLUMNS)
+            }
+            QueryTarget::Disbursements { month, province, area } => {
+                let (province, area) = (province.unwrap_or_default(), area.unwrap_or_default());
+                let request = v1::ListDisbursementsRequest { month, province, area, ..Default::default() };
+                let listing = pages!(self.list_disbursements(request) -> "disbursements");
+                listing.with_table("disbursements", &DISBURSEMENT_COLUMNS)
             }
             QueryTarget::Clearing { month, payer, payee, province, area } => {
                 let request = v1::ListClearingRequest {

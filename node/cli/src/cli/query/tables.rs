@@ -8,6 +8,8 @@ pub(super) const BILL_COLUMNS: [&str; 9] =
 pub(super) const GRANT_COLUMNS: [&str; 6] = ["at", "relation", "beneficiary", "kinship", "amount", "state"];
 pub(super) const OBLIGATION_COLUMNS: [&str; 7] =
     ["month", "payer", "payee", "usage", "charged", "refunded", "owed"];
+pub(super) const DISBURSEMENT_COLUMNS: [&str; 7] =
+    ["area", "institution", "ordinal", "at", "amount", "state", "file"];
 pub(super) const PAYMENT: [&str; 10] =
     ["payment", "at", "beneficiary", "institution", "amount", "own", "aid", "cash", "refunded", "reference"];
 
