@@ -32,4 +32,5 @@ node --test desk/slips.test.mjs
 node --test desk/bills.test.mjs
 node --test desk/month.test.mjs
 node --test desk/recoveries.test.mjs
+node --test desk/runs.test.mjs
 node --test desk/supervision.test.mjs

@@ -3,7 +3,8 @@
 //! It is read for the draft, and compared again before the item proceeds. It omits values that change
 //! routinely, such as balances, unless the decision is about them.
 
-use crate::error::Result;
+use crate::error::{Error, Result};
+use crate::statement::refusal;
 use crate::versions::Setting;
 use client::trust::Office;
 use client::{Client, Outcome, Read};
@@ -11,6 +12,9 @@ use futures::{StreamExt, TryStreamExt, stream};
 use proto::v1::event::Kind;
 use proto::v1::{self as pb};
 use serde_json::{Value, json};
+use spreadsheet::yuan;
+use statement::data::Owner;
+use statement::payees::{Standing, payee_key};
 use std::collections::BTreeMap;
 
 /// The number of concurrent queries or dry runs for one item.
@@ -39,6 +43,8 @@ pub enum Record {
     Line(Line, LineAction),
     /// All versions of a setting.
     Setting(Setting),
+    /// The amount that an institution has to get, and the number of its next disbursement.
+    Order(pb::OrderDisbursement),
 }
 
 /// A line of a month's clearing.
@@ -71,6 +77,7 @@ impl Record {
             | Record::Recovery(id)
             | Record::Offer(id) => id.clone(),
             Record::Setting(setting) => setting.id(),
+            Record::Order(order) => format!("{} {}", order.area, order.institution),
             Record::Line(Line { month, payer, payee }, _) => format!("{month} {payer} {payee}"),
         }
     }
@@ -79,6 +86,9 @@ impl Record {
 /// Reads records as an office sees them. One that is missing or hidden is null.
 pub async fn read(client: &Client, office: Office, records: &[Record]) -> Result<Vec<Value>> {
     let province = office.to_string();
+    if let Some(Record::Order(first)) = records.first() {
+        return read_orders(client, &province, &first.month, records).await;
+    }
     let lines = read_lines(client, &province, records).await?;
     let reads = stream::iter(0..records.len()).map(|at| read_record(client, &records[at], &lines, &province));
     reads.buffered(PARALLEL_QUERIES).try_collect().await
@@ -103,8 +113,29 @@ async fn read_record(
             .map(|refund| json!([refund.payment, refund.amount, refund.undone, refund.withdrawal])),
         Record::Setting(setting) => Some(setting.read(client).await?.into()),
         Record::Line(line, purpose) => lines.get(line).map(|line| line_facts(line, *purpose, province)),
+        Record::Order(_) => None,
     };
     Ok(facts.unwrap_or_default())
+}
+
+/// Reads the rows of a payment run, which are all of one month, as a new run would have them.
+async fn read_orders(client: &Client, office: &str, month: &str, records: &[Record]) -> Result<Vec<Value>> {
+    let month = wire::month_from_proto("month", month).map_err(|_| Error::not_found())?;
+    let owner = Owner::from_code(office).ok_or_else(Error::not_found)?;
+    let standing = Standing::read(client, month, owner).await.map_err(|error| refusal(month, error))?;
+    let facts = |record: &Record| {
+        let Record::Order(order) = record else { return None };
+        let payee = payee_key(&order.area, &order.institution).ok()?;
+        let balance =
+            standing.balance(payee, yuan::parse(&order.charged)? - yuan::parse(&order.refunded)?)?;
+        Some(order_facts(standing.account(payee).ordinal + 1, &wire::format_signed_yuan(balance.to_pay)))
+    };
+    Ok(records.iter().map(|record| facts(record).unwrap_or_default()).collect())
+}
+
+/// The basis of a row of a payment run.
+pub fn order_facts(ordinal: u32, amount: &str) -> Value {
+    json!([ordinal, amount])
 }
 
 /// The value of an answer. None for a record that is missing or hidden.

@@ -11,10 +11,9 @@ const FOR_NATIONAL_AGENCY: &str = "activate_rules adjust_prepayment register_are
     set_policy set_time_back";
 const FOR_NATIONAL_AND_PROVINCES: &str =
     "merge_area set_account_keeping set_area_terms set_province_terms set_tariff";
-const FOR_PROVINCES: &str =
-    "fund_prepayment move_institution recall_prepayment register_institution replace_institution";
-const FOR_PROVINCES_AND_AREAS: &str = "abandon_transfer accept_transfer apply_transfer book_credit complete_transfer \
-    debit_account decline_application fail_transfer import_quota import_relation \
+const FOR_PROVINCES: &str = "fund_prepayment move_institution name_institution recall_prepayment register_institution replace_institution";
+const FOR_PROVINCES_AND_AREAS: &str = "abandon_transfer accept_transfer adjust_disbursement apply_transfer \
+    book_credit complete_transfer debit_account decline_application fail_transfer import_quota import_relation \
     move_within_province payout receive_transfer reduce_quota return_payout send_transfer set_coverage set_direct_limits \
     set_insurance_status set_priority set_retired terminate_insurance";
 const FOR_ALL_OFFICES: &str = "enrol_person reverse";

@@ -5,7 +5,7 @@ use crate::key_check::{self, KeyFault};
 use crate::settings::{Settings, listed_logins};
 use crate::sign_in::{Credentials, SignInFailure};
 use crate::staff::staff_name;
-use crate::statement::PayeeCache;
+use crate::statement::MonthTotalsCache;
 use crate::store::Store;
 use crate::workflow::Workflow;
 use client::trust::{Job, Name, Purpose};
@@ -37,7 +37,7 @@ pub struct Desk {
     pub(crate) console_files: Option<PathBuf>,
     pub(crate) workflow: Arc<Workflow>,
     pub(crate) downloads: Downloads,
-    pub(crate) payees: PayeeCache,
+    pub(crate) month_totals: MonthTotalsCache,
     /// Held while a risk report is made, because each one keeps a sum for every patient of a month.
     pub(crate) risk_report: tokio::sync::Mutex<()>,
     credentials: RwLock<Arc<Credentials>>,
@@ -68,7 +68,7 @@ impl Desk {
             workflow: Arc::new(Workflow::new(client.clone(), store, settings)),
             client,
             downloads: Downloads::new(&settings.data_dir),
-            payees: PayeeCache::default(),
+            month_totals: MonthTotalsCache::default(),
             risk_report: Default::default(),
             person_key,
             console_files,

@@ -23,7 +23,7 @@ use wire::json::JsonCodec;
 
 /// The most transactions in an item. A province with 22 areas then needs six items to confirm and pay a
 /// month.
-const MAX_STEPS: usize = 5_000;
+pub const MAX_STEPS: usize = 5_000;
 const MAX_NOTE_CHARS: usize = 200;
 
 /// The request for a new item.
@@ -34,6 +34,18 @@ pub struct Typed {
     note: Option<String>,
     #[serde(default)]
     references: BTreeMap<String, String>,
+    /// True if the desk has made the transactions. Only then can they be the rows of a payment run.
+    #[serde(skip)]
+    is_made_by_desk: bool,
+}
+
+impl Typed {
+    pub fn made_by_desk(calls: impl Iterator<Item = Call>) -> Typed {
+        let codec = JsonCodec::of("Transaction");
+        let to_json = |call| codec.write_compact(&pb::Transaction { call: Some(call), ..Default::default() });
+        let transactions = calls.map(to_json).collect();
+        Typed { transactions, note: None, references: BTreeMap::new(), is_made_by_desk: true }
+    }
 }
 
 /// A transaction that is well-formed, and that its maker may prepare.
@@ -53,6 +65,9 @@ pub fn parse(maker: &Clerk, typed: Typed) -> Result<Item> {
     let in_step = |(step, json)| check_transaction(maker, json).map_err(|error| error.in_step(step));
     let checked: Vec<CheckedTransaction> =
         typed.transactions.iter().enumerate().map(in_step).collect::<Result<_>>()?;
+    if !typed.is_made_by_desk && checked.iter().any(|step| is_of_payment_run(step.message.call.as_ref())) {
+        return Err(not_offered());
+    }
     let subjects: BTreeSet<String> = checked.iter().map(|step| step.rule.subject.clone()).collect();
     if subjects.len() < checked.len() || !belong_together(&checked) {
         let text = || {
@@ -131,10 +146,15 @@ fn check_transaction(maker: &Clerk, json: &Value) -> Result<CheckedTransaction> 
 }
 
 fn rule_of(message: &pb::Transaction) -> Result<Rule> {
-    let rule = message.call.as_ref().and_then(Rule::of);
-    rule.ok_or_else(|| {
-        Error::forbidden("VERB_NOT_OFFERED", || tr!("the desk does not offer this transaction"))
-    })
+    message.call.as_ref().and_then(Rule::of).ok_or_else(not_offered)
+}
+
+fn not_offered() -> Error {
+    Error::forbidden("VERB_NOT_OFFERED", || tr!("the desk does not offer this transaction"))
+}
+
+fn is_of_payment_run(call: Option<&Call>) -> bool {
+    matches!(call, Some(Call::OrderDisbursement(_) | Call::ReportDisbursement(_)))
 }
 
 /// The error for work that the office of a person cannot do.
@@ -177,6 +197,7 @@ fn belong_together(steps: &[CheckedTransaction]) -> bool {
     let calls: Vec<&Call> = steps.iter().filter_map(|step| step.message.call.as_ref()).collect();
     match calls[..] {
         [_] => true,
+        [first, ..] if is_of_payment_run(Some(first)) => true,
         [Call::Recover(first), ..] => {
             calls.iter().all(|call| matches!(call, Call::Recover(other) if other.file == first.file))
         }

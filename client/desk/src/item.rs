@@ -26,6 +26,8 @@ use wire::json::JsonCodec;
 
 const DRAFT_LIFETIME: Duration = Duration::from_secs(3_600);
 const WAITING_LIFETIME: Duration = Duration::from_secs(7 * 86_400);
+/// The shortest part of a case number by which a search finds an item.
+const MIN_PART_CHARS: usize = 2;
 
 /// The search term of the items that a restore of the ledger has undone.
 pub const LOST_SEARCH_TERM: &str = "lost in a restore";
@@ -310,15 +312,35 @@ impl Item {
 
     /// The texts by which a search finds it, as `search_key` writes them.
     pub fn search_terms(&self) -> BTreeSet<String> {
-        let fields = self.steps.iter().map(|step| step.call().1);
-        let named = fields.flat_map(|fields| [&fields["file"], &fields["party"]["institution"]]);
-        let paid = self.particulars.iter().flat_map(BTreeMap::values).map(|record| &record["institution"]);
-        let pays = self.steps.iter().any(|step| step.call().0 == "pay_clearing");
-        let paid_month = self.month.as_ref().filter(|_| pays).map(|month| format!("paid {month}"));
-        let codes = named.chain(paid).filter_map(Value::as_str).map(str::to_owned);
-        let texts = self.note.iter().chain(self.references.values()).cloned().chain(codes).chain(paid_month);
-        let texts = texts.chain(self.lost_at.map(|_| LOST_SEARCH_TERM.to_owned()));
-        texts.chain(self.persons()).chain([self.id.to_string()]).map(|text| search_key(&text)).collect()
+        let mut texts = self.persons();
+        texts.insert(self.id.to_string());
+        texts.extend(self.note.iter().chain(self.references.values()).cloned());
+        texts.extend(self.lost_at.map(|_| LOST_SEARCH_TERM.to_owned()));
+
+        let mut codes: Vec<&Value> = Vec::new();
+        for step in &self.steps {
+            let (transaction_type, fields) = step.call();
+            codes.extend([&fields["file"], &fields["party"]["institution"]]);
+            codes.extend([&fields["payment"], &fields["recovery"]]);
+            match transaction_type {
+                "pay_clearing" => texts.extend(self.month.as_ref().map(|month| format!("paid {month}"))),
+                "order_disbursement" | "report_disbursement" => {
+                    texts.extend(self.month.as_ref().map(|month| format!("run {month}")))
+                }
+                // The id of the decision is that of the payment.
+                "pay_premium" => texts.extend(step.decision()),
+                _ => {}
+            }
+        }
+        for record in self.particulars.iter().flat_map(BTreeMap::values) {
+            codes.extend([&record["institution"], &record["payment"]]);
+        }
+        texts.extend(codes.into_iter().filter_map(Value::as_str).map(str::to_owned));
+
+        // The pages make items with one case number.
+        let case_number = self.steps.iter().find_map(|step| step.call().1["file"].as_str());
+        texts.extend(parts_of(case_number.unwrap_or_default()));
+        texts.iter().map(|text| search_key(text)).collect()
     }
 
     /// The name under which the nodes know the maker.
@@ -453,6 +475,13 @@ pub fn search_key(text: &str) -> String {
     to_half_width(text).trim().to_lowercase()
 }
 
+/// Every run of at least `MIN_PART_CHARS` characters in a text.
+fn parts_of(text: &str) -> Vec<String> {
+    let characters: Vec<char> = text.chars().collect();
+    let parts = (MIN_PART_CHARS..=characters.len()).flat_map(|length| characters.windows(length));
+    parts.map(|part| part.iter().collect::<String>()).collect()
+}
+
 fn add_ids(value: &Value, ids: &mut BTreeSet<String>) {
     match value {
         Value::String(text) if Uuid::try_parse(text).is_ok() => _ = ids.insert(text.clone()),
@@ -502,6 +531,16 @@ mod office_as_text {
 mod tests {
     use super::*;
     use crate::examples::{clerk, death};
+
+    #[test]
+    fn a_recovery_is_found_by_its_whole_payment_and_by_parts_of_its_case_number() {
+        let mut item = death(&clerk("li"), Duration::ZERO);
+        item.steps[0].transaction = json!({"recover": {"payment": "141-0", "file": "豫医保异〔2026〕3号"}});
+        let terms = item.search_terms();
+        let finds = |typed: &str| terms.contains(&search_key(typed));
+        assert_eq!(["141-0", "豫医保异〔2026〕3号", "２０２６", "3号"].map(finds), [true; 4]);
+        assert_eq!(["41-0", "号", "2027"].map(finds), [false; 3]);
+    }
 
     #[test]
     fn a_draft_lasts_an_hour_and_a_waiting_item_a_week() {

@@ -3,6 +3,7 @@
 mod guard;
 mod items;
 mod ledger;
+mod payment_runs;
 mod statements;
 mod supervision;
 
@@ -13,7 +14,7 @@ use crate::error::{Error, Result, json_response};
 use crate::identity_number::{self, TypedDocument};
 use crate::item::Action;
 use crate::key_check::{self, KeyFault};
-use crate::staff::Clerk;
+use crate::staff::{Clerk, Role};
 use crate::versions::Setting;
 use axum::extract::{Path, Request, State};
 use axum::http::{Method, StatusCode};
@@ -39,7 +40,10 @@ pub fn router(desk: Arc<Desk>) -> Router {
         .route("/desk/risks/{month}", get(supervision::risks))
         .route("/desk/risks/{month}/{ranking}/{*name}", get(supervision::case))
         .route("/desk/settings/{transaction_type}", post(versions))
-        .route("/desk/payees/{month}", get(statements::payees))
+        .route("/desk/payees/{month}", get(payment_runs::payees))
+        .route("/desk/payees/{month}/run", post(payment_runs::draft_run))
+        .route("/desk/payees/{month}/results", post(payment_runs::draft_results))
+        .route("/desk/runs/{id}/{format}", get(payment_runs::download_run))
         .route("/desk/items", get(items::list).post(items::draft))
         .route("/desk/items/{id}", get(items::show))
         .route("/desk/items/{id}/forecast", get(items::forecast))
@@ -63,6 +67,11 @@ async fn page(State(desk): State<Arc<Desk>>, request: Request) -> Response {
 async fn me(State(desk): State<Arc<Desk>>, Extension(clerk): Extension<Clerk>) -> Response {
     let open = desk.workflow.store.open_items();
     let inbox = open.iter().filter(|item| item.actions_of(&clerk).contains(&Action::Approve));
+    let credentials = desk.credentials();
+    let has_approver_for = |office| {
+        let mut colleagues = credentials.staff.values().filter(|other| other.login != clerk.login);
+        colleagues.any(|other| other.has(Role::Approver) && other.office.contains(office))
+    };
     json_response(&json!({
         "login": clerk.login,
         "name": clerk.name,
@@ -70,6 +79,8 @@ async fn me(State(desk): State<Arc<Desk>>, Extension(clerk): Extension<Clerk>) -
         "roles": clerk.roles,
         "desk": desk.settings.office.to_string(),
         "has_person_key": desk.person_key.is_some(),
+        "has_approver": has_approver_for(clerk.office),
+        "has_provincial_approver": has_approver_for(desk.settings.office),
         "inbox": inbox.count(),
         "masks": desk.workflow.cards.masks_of(&clerk.login),
     }))

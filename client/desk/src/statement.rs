@@ -11,7 +11,7 @@ use program::tr;
 use statement::Report;
 use statement::check::CheckItem;
 use statement::data::Owner;
-use statement::payees::Payees;
+use statement::payees::MonthTotals;
 use statement::read::{self, BuildError, OpenMonthPolicy};
 use std::collections::VecDeque;
 use std::fs::File;
@@ -23,16 +23,17 @@ use zip::write::SimpleFileOptions;
 
 const MAX_KEPT_MONTHS: usize = 100;
 
-/// A cache of the payees of closed months, because reading them takes a scan. The period is part of the key,
-/// because a month may be closed again after a restore.
+/// A cache of the payees' totals for closed months, because reading them takes a scan. The period is part of
+/// the key, because a month may be closed again after a restore.
 #[derive(Default)]
-pub struct PayeeCache(Mutex<VecDeque<(Owner, proto::v1::Period, Payees)>>);
+pub struct MonthTotalsCache(Mutex<VecDeque<(Owner, proto::v1::Period, MonthTotals)>>);
 
 /// The files that can be downloaded.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     Workbook,
     Order,
+    Payees,
     /// The workbook and the csv files.
     Archive,
 }
@@ -46,31 +47,28 @@ pub struct Job {
     pub kind: Kind,
 }
 
-impl PayeeCache {
-    /// The payees of a closed month, with what has happened to them until now.
+impl MonthTotalsCache {
+    /// The totals of a closed month.
     pub async fn read(
         &self,
         client: &Client,
         month: Month,
         owner: Owner,
         turns: &Downloads,
-    ) -> Result<Payees> {
+    ) -> Result<MonthTotals> {
         let period = client.period(wire::format_month(month)).await?.value;
-        let known = self.0.lock().iter().find(|known| known.0 == owner && known.1 == period).cloned();
-        let mut payees = if let Some((.., payees)) = known {
-            payees
-        } else {
-            let _turn = turns.turn().await?;
-            let payees = read::payees(client, month, owner).await.map_err(|error| refusal(month, error))?;
-            let mut kept = self.0.lock();
-            kept.push_front((owner, period, payees.clone()));
-            kept.truncate(MAX_KEPT_MONTHS);
-            payees
-        };
-        read::add_later_events(client, month, owner, &mut payees)
-            .await
-            .map_err(|error| refusal(month, error))?;
-        Ok(payees)
+        if period.closed_at.is_none() {
+            return Err(refusal(month, BuildError::Closing));
+        }
+        if let Some((.., totals)) = self.0.lock().iter().find(|known| known.0 == owner && known.1 == period) {
+            return Ok(totals.clone());
+        }
+        let _turn = turns.turn().await?;
+        let totals = read::month_totals(client, month, owner).await.map_err(|error| refusal(month, error))?;
+        let mut kept = self.0.lock();
+        kept.push_front((owner, period, totals.clone()));
+        kept.truncate(MAX_KEPT_MONTHS);
+        Ok(totals)
     }
 }
 
@@ -80,6 +78,7 @@ impl Kind {
         match file {
             "statement.xlsx" => Some(Kind::Workbook),
             "order.xlsx" => Some(Kind::Order),
+            "payees.xlsx" => Some(Kind::Payees),
             "files.zip" => Some(Kind::Archive),
             _ => None,
         }
@@ -100,6 +99,8 @@ impl Job {
             Kind::Order => {
                 statement::write_payment_order(&data, dir).map_err(|error| unwritten(error.summary()))?
             }
+            Kind::Payees => statement::write_payees(&data, &report.payees, dir)
+                .map_err(|error| unwritten(error.summary()))?,
             Kind::Archive => write_archive(dir, &stem, &report).map_err(unwritten)?,
         })
     }
@@ -140,7 +141,7 @@ fn differences(report: &Report) -> String {
     differing.map(describe).collect::<Vec<_>>().join(&tr!("; "))
 }
 
-fn refusal(month: Month, error: BuildError) -> Error {
+pub fn refusal(month: Month, error: BuildError) -> Error {
     let month = wire::format_month(month);
     match error {
         BuildError::Open => {
@@ -178,6 +179,7 @@ mod tests {
             inside: 0,
             counterparties: 0,
             totals: Default::default(),
+            payees: Default::default(),
         };
         assert!(require_matching_sums(&report("650.00")).is_ok());
         let error = require_matching_sums(&report("649.00")).expect_err("the sums differ");

@@ -9,6 +9,7 @@ use client::trust::Office;
 use proto::v1::party::Who;
 use proto::v1::transaction::Call;
 use proto::v1::{self as pb};
+use statement::payees::run;
 use wire::json::JsonCodec;
 
 /// A supervisor who finds abuse may prepare its suspension and recovery, too.
@@ -127,6 +128,14 @@ impl Rule {
                 clearing("recall_clearing", line_of!(payload), LineAction::Recall)
             }
             Call::ConfirmRecall(payload) => clearing("confirm_recall", line_of!(payload), LineAction::Recall),
+            Call::OrderDisbursement(order) => {
+                let subject = format!("disburse {} {}", order.area, order.institution);
+                payment_run(subject, &order.month, vec![Record::Order(order.clone())])
+            }
+            Call::ReportDisbursement(it) => {
+                let reference = run::reference(&it.area, &it.month, &it.institution, it.ordinal);
+                payment_run(format!("report_disbursement {reference}"), &it.month, Vec::new())
+            }
             Call::ClosePeriod(payload) => close_period(&payload.month),
             _ => return generic_form_rule(call),
         })
@@ -208,6 +217,12 @@ fn clearing(action: &str, line: Line, purpose: LineAction) -> Rule {
     let month = Some(line.month.clone());
     let rule = with_approval(action, [Record::Line(line, purpose)]);
     Rule { roles: &[Role::Finance], caller: Caller::Province, month, ..rule }
+}
+
+/// A row of a payment run, or its result. The ledger takes a result only once, so that rests on no record.
+fn payment_run(subject: String, month: &str, rests_on: Vec<Record>) -> Rule {
+    let month = Some(month.to_owned());
+    Rule { roles: &[Role::Finance], needs_approval: true, caller: Caller::Maker, subject, month, rests_on }
 }
 
 /// It rests on no record, because the ledger closes a month only once.

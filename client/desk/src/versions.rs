@@ -13,7 +13,7 @@ use std::time::SystemTime;
 use wire::json::JsonCodec;
 
 /// The fields that name a setting. The versions that the ledger returns may lack them.
-const SETTING_KEY_FIELDS: [&str; 4] = ["province", "area", "premium", "year"];
+pub(crate) const SETTING_KEY_FIELDS: [&str; 4] = ["province", "area", "premium", "year"];
 
 /// One setting, such as the terms of one area.
 #[derive(Clone, Debug)]

@@ -1,15 +1,16 @@
 //! Takes items from their draft to their end. Every action may be repeated, and then only returns the item.
 
+mod references;
 mod repetition;
 
 use crate::cards::RecentMaskedNumbers;
 use crate::delivery::Delivery;
 use crate::draft::{self, Typed};
 use crate::error::{Error, Result};
-use crate::item::{Action, ApprovalReason, Check, Item, ItemId, Outdated, State, search_key};
+use crate::item::{Action, ApprovalReason, Check, Item, ItemId, Outdated, State};
 use crate::settings::Settings;
 use crate::staff::{Clerk, Role, staff_name};
-use crate::store::{Search, Store, UpdateOutcome};
+use crate::store::{Store, UpdateOutcome};
 use crate::subject_locks::SubjectLocks;
 use crate::{funding, gifts, particulars, restored, results};
 use axum::http::StatusCode;
@@ -90,7 +91,7 @@ impl Workflow {
         draft::complete(&self.client.within(QUERY_DEADLINE), maker, &mut item).await?;
         item.concern = self.concern(&item).await?;
         item.needs_approval |= item.concern.is_some();
-        item.same_references = self.find_reused_references(&item).await?;
+        item.same_references = references::check(&self.store, &item).await?;
         let persons = item.persons();
         item.masks = self.cards.masks_of(&maker.login);
         item.masks.retain(|person, _| persons.contains(person));
@@ -102,24 +103,6 @@ impl Workflow {
             return Ok(item.concern.clone());
         }
         gifts::concern(&self.client.within(QUERY_DEADLINE), &self.store, item, self.approve_gifts_above).await
-    }
-
-    /// Finds earlier items with the same bank references. One transfer may pay several lines, so a reuse is
-    /// shown to maker and approver, and not refused.
-    async fn find_reused_references(&self, item: &Item) -> Result<BTreeMap<String, String>> {
-        let references: HashSet<&String> =
-            item.steps.iter().filter_map(|step| item.reference_of(step)).collect();
-        let mut same = BTreeMap::new();
-        for reference in references {
-            let search = Search { term: Some(search_key(reference)), ..Search::default() };
-            let has_paid = |other: &Item| {
-                matches!(other.state, State::Waiting | State::Unknown | State::Done | State::PartlyDone)
-                    && other.steps.iter().any(|step| other.reference_of(step).is_some())
-            };
-            let earlier = self.store.search_all(search).await?.into_iter().find(has_paid);
-            same.extend(earlier.map(|earlier| (reference.clone(), earlier.id.to_string())));
-        }
-        Ok(same)
     }
 
     /// Repeats the dry runs of an unsent item. A step whose records have changed is shown as skipped.

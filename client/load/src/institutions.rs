@@ -33,6 +33,7 @@ const MAX_LISTED_LINES: usize = 20;
 /// A designated institution.
 pub struct InstitutionRow {
     code: String,
+    name: Option<String>,
     /// Its pooling area, or a district of that.
     place: String,
     /// Whether it takes payments. None if the file does not say.
@@ -55,8 +56,20 @@ impl ReadRow for InstitutionRow {
         let is_open = if rows.is_void()? { Some(false) } else { status.transpose()? };
         let is_open = is_open.or(rows.has("vali_flag").then_some(true));
         let age = rows.exported_at()?.unwrap_or(rows.table().exported_at()).elapsed().ok();
-        Ok(InstitutionRow { code, place, is_open, is_outdated: age > Some(MAX_EXPORT_AGE) })
+        Ok(InstitutionRow {
+            code,
+            name: read_name(rows),
+            place,
+            is_open,
+            is_outdated: age > Some(MAX_EXPORT_AGE),
+        })
     }
+}
+
+/// The name in a row. A name only helps readers, so one that the ledger would refuse rejects no row.
+fn read_name(rows: &Rows) -> Option<String> {
+    let name = rows.cell("name").ok()?.split_whitespace().collect::<Vec<_>>().join(" ");
+    (name != "NULL" && name != "\\N" && wire::parse_institution_name(&name).is_ok()).then_some(name)
 }
 
 impl LoadRow for InstitutionRow {
@@ -97,11 +110,31 @@ impl LoadRow for InstitutionRow {
                 _ => describe_refusal(&refused),
             });
         }
+
+        let takes_names = agency.has_rule_level(ledger::level::PAYMENT_RUNS);
+        let namings = rows.iter().zip(&known).enumerate().filter_map(|(index, (row, known))| {
+            let is_accepted = takes_names && !matches!(verdicts[index], Verdict::Rejected(_));
+            Some((index, row.naming(known.as_ref()).filter(|_| is_accepted)?))
+        });
+        for (index, answer) in agency.submit(namings.collect()).await? {
+            verdicts[index] = match answer {
+                Ok(_) => Verdict::Loaded,
+                Err(refused) => Verdict::PartlyLoaded(describe_refusal(&refused)),
+            };
+        }
         Ok(verdicts)
     }
 }
 
 impl InstitutionRow {
+    /// The call that gives the ledger the row's name, unless it has that one, or one that may be newer.
+    fn naming(&self, known: Option<&v1::Institution>) -> Option<Call> {
+        let name = self.name.clone()?;
+        let known = known.and_then(|known| known.name.as_ref());
+        let is_needed = known.is_none_or(|known| *known != name && !self.is_outdated);
+        is_needed.then(|| Call::NameInstitution(v1::NameInstitution { institution: self.code.clone(), name }))
+    }
+
     /// The call that brings the row into the ledger, or its verdict if there is nothing to send.
     fn step(
         &self,

@@ -82,6 +82,7 @@ kinds! {
             Column::new("fix_blng_admdvs", Words, &["定点归属医保区划", "所属医保区划"]),
             DISTRICT_COLUMN,
             STATUS_COLUMN,
+            Column::new("name", Words, &["机构名称", "fixmedins_name", "定点医药机构名称", "定点机构名称"]),
         ],
         key: &[&["institution"]],
         required: &[INSTITUTION_AREA_COLUMN_NAMES],

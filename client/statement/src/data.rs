@@ -77,8 +77,6 @@ pub struct StatementData {
     pub is_consistent: bool,
     /// The province's total payable and receivable, as the ledger reports them.
     pub position: CrossBorder,
-    /// False if the nodes are too old to list movements within one area, which the payees page needs.
-    pub has_local_movements: bool,
 }
 
 /// An inclusive range of log indexes or transactions.

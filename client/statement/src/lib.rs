@@ -53,6 +53,7 @@ use check::CheckItem;
 use data::{CrossBorder, StatementData};
 use details::MovementTotals;
 use ledger::query::movements::Movement;
+use payees::{MonthTotals, Payees, Standing};
 use program::CliError;
 use program::files::{Draft, MovedFile, WrittenFile, io_error};
 use spreadsheet::sheet::{CsvWriter, Sheet};
@@ -71,7 +72,8 @@ pub struct StatementWriter {
     details: CsvWriter<Draft>,
     data: StatementData,
     totals: MovementTotals,
-    payees: payees::Payees,
+    payee_totals: MonthTotals,
+    standing: Standing,
 }
 
 /// The result of writing a statement.
@@ -89,6 +91,7 @@ pub struct Report {
     /// The number of areas in other provinces with anything to settle.
     pub counterparties: usize,
     pub totals: MovementTotals,
+    pub payees: Payees,
 }
 
 impl Report {
@@ -111,14 +114,15 @@ impl StatementWriter {
             details,
             data,
             totals: MovementTotals::default(),
-            payees: payees::Payees::default(),
+            payee_totals: MonthTotals::default(),
+            standing: Standing::default(),
         })
     }
 
     /// Writes a movement. Movements must come in the order of the log.
     pub fn write_movement(&mut self, movement: &Movement) -> Result<(), CliError> {
         if self.data.owner.contains(movement.payee) {
-            self.payees.add(movement);
+            self.payee_totals.add(movement);
         }
         if movement.is_local() {
             return Ok(());
@@ -134,7 +138,8 @@ impl StatementWriter {
     /// A page cannot be written. Then no file has changed, except that some may already have their final
     /// names.
     pub fn finish(self) -> Result<Report, CliError> {
-        let StatementWriter { dir, max_detail_rows, details, data, totals, payees } = self;
+        let StatementWriter { dir, max_detail_rows, details, data, totals, payee_totals, standing } = self;
+        let payees = Payees::new(data.month, payee_totals, standing);
         let mut details = details.finish().map_err(|error| io_error("write", &dir, &error))?;
         let pairs = summary::pairs(&data);
 
@@ -143,9 +148,8 @@ impl StatementWriter {
         let mut provinces = write_csv(&dir, &data, &summary::provinces(&data, &pairs))?;
         files.push(provinces.finish()?);
         files.push(details.finish()?);
-        let payees_form = payees.form(&data);
-        let mut payees = payees.sheet(&data).map(|sheet| write_csv(&dir, &data, &sheet)).transpose()?;
-        files.extend(payees.as_mut().map(Draft::finish).transpose()?);
+        let mut payees_page = write_csv(&dir, &data, &payees.sheet())?;
+        files.push(payees_page.finish()?);
 
         // The check page lists the hashes of the files before it.
         let items = check::items(&data, &pairs, &totals, &files);
@@ -158,13 +162,13 @@ impl StatementWriter {
         } else {
             workbook::Details::Rows(Box::new(reopen_details(&details)?))
         };
-        let mut workbook = write_workbook(&dir, &data, &pairs, payees_form, check_sheet, detail_rows)?;
+        let mut workbook = write_workbook(&dir, &data, &pairs, payees.form(), check_sheet, detail_rows)?;
         files.push(workbook.finish()?);
 
         // Programs may find a file by its position in the list, so the payees file goes last.
-        files.sort_by_key(|file| payees.as_ref().is_some_and(|payees| payees.name == file.name));
+        files.sort_by_key(|file| payees_page.name == file.name);
         let manifest = format!(".{}.sha256", data.file_stem());
-        let drafts = payees.into_iter().chain([summary, provinces, check, details, workbook]).collect();
+        let drafts = vec![payees_page, summary, provinces, check, details, workbook];
         let moved_aside = program::files::publish(&dir, &manifest, drafts)?;
 
         let mut across = CrossBorder::default();
@@ -179,18 +183,35 @@ impl StatementWriter {
                 counterparties.insert(pair.theirs);
             }
         }
-        Ok(Report { files, moved_aside, items, across, inside, counterparties: counterparties.len(), totals })
+        Ok(Report {
+            files,
+            moved_aside,
+            items,
+            across,
+            inside,
+            counterparties: counterparties.len(),
+            totals,
+            payees,
+        })
     }
 }
 
 /// Writes the payment order of a closed month as a workbook of its own, for the bank. Returns the name of its
 /// file.
 pub fn write_payment_order(data: &StatementData, dir: &Path) -> Result<String, CliError> {
-    let name = format!("{}-order.xlsx", data.file_stem());
+    write_form(data, dir, "order", &forms::order(data, &summary::pairs(data)))
+}
+
+/// Writes the sheet of payees as a workbook of its own. Returns the name of its file.
+pub fn write_payees(data: &StatementData, payees: &Payees, dir: &Path) -> Result<String, CliError> {
+    write_form(data, dir, "payees", &payees.form())
+}
+
+fn write_form(data: &StatementData, dir: &Path, kind: &str, form: &forms::Form) -> Result<String, CliError> {
+    let name = format!("{}-{kind}.xlsx", data.file_stem());
     let path = dir.join(&name);
-    let order = forms::order(data, &summary::pairs(data));
     let mut draft = Draft::create(dir, name.clone())?;
-    catch_workbook_errors(&path, || workbook::write_single_sheet(&mut draft, data, &order))?;
+    catch_workbook_errors(&path, || workbook::write_single_sheet(&mut draft, data, form))?;
     draft.finish()?;
     draft.part.rename(&path)?;
     Ok(name)
@@ -206,7 +227,7 @@ fn write_workbook(
     dir: &Path,
     data: &StatementData,
     pairs: &[AreaPair],
-    payees: Option<forms::Form>,
+    payees: forms::Form,
     check: Sheet,
     details: workbook::Details,
 ) -> Result<Draft, CliError> {
@@ -219,7 +240,7 @@ fn write_workbook(
         before_details.push(forms::lines(data, pairs));
         after_details.push(forms::order(data, pairs));
     }
-    after_details.extend(payees);
+    after_details.push(payees);
 
     catch_workbook_errors(&dir.join(&draft.name), || {
         workbook::write(&mut draft, dir, data, &before_details, details, &after_details)

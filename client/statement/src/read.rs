@@ -1,12 +1,11 @@
 //! Reads a month from the nodes, and writes its statement. The command and the desk share this.
 
 use crate::data::{ClosedMonth, CrossBorder, Owner, Span, StateDigest, StatementData};
-use crate::payees::Payees;
+use crate::payees::{MonthTotals, Standing};
 use crate::{Report, StatementWriter};
 use client::{Client, PagedQuestion, Pages};
 use ledger::digest::Digest;
 use ledger::query::clearing::Obligation;
-use ledger::query::movements::Movement;
 use ledger::{Area, Month};
 use program::CliError;
 use proto::v1::{self, Reason};
@@ -19,7 +18,7 @@ use std::path::Path;
 use std::time::Duration;
 use tonic::Code;
 
-const PAGE_ROWS: u32 = 1_000;
+pub(crate) const PAGE_ROWS: u32 = 1_000;
 /// The timeout for reading one page.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -58,7 +57,7 @@ impl From<CliError> for BuildError {
     }
 }
 
-fn invalid(cause: impl Display) -> BuildError {
+pub(crate) fn invalid(cause: impl Display) -> BuildError {
     BuildError::Invalid(cause.to_string())
 }
 
@@ -76,7 +75,7 @@ pub async fn build(
     let data = reader.data(open_month).await?;
     let mut statement = StatementWriter::create(data.clone(), dir)?;
     reader.copy_movements(&data, &mut statement).await?;
-    add_later_events(&reader.client, month, owner, &mut statement.payees).await?;
+    statement.standing = Standing::read(&reader.client, month, owner).await?;
     Ok((data, statement.finish()?))
 }
 
@@ -118,62 +117,24 @@ fn closed_period(
     }
 }
 
-/// What the owner's areas owe their institutions for a month, as on the page of payees.
+/// Adds up the movements of a month for the payees of the owner's areas.
 ///
 /// # Errors
 /// The nodes do not answer, or refuse the reader.
-pub async fn payees(client: &Client, month: Month, owner: Owner) -> Result<Payees, BuildError> {
-    let mut payees = Payees::default();
-    for_each_incoming_movement(all_movements(client, month, owner), owner, |movement| payees.add(movement))
-        .await?;
-    Ok(payees)
-}
-
-/// Adds what has happened to the payees of a month since its end: recoveries and suspensions.
-///
-/// # Errors
-/// The nodes do not answer, or refuse the reader.
-pub async fn add_later_events(
-    client: &Client,
-    month: Month,
-    owner: Owner,
-    payees: &mut Payees,
-) -> Result<(), BuildError> {
-    let now = client.server_info().await?.time.ok_or_else(|| invalid("a node without a time"))?;
-    let present = wire::stamp_from_proto("time", &now).map_err(invalid)?.month();
-    let months = successors(Some(month.next()), |month| Some(month.next()));
-    for later in months.take_while(|later| *later <= present) {
-        let recoveries = all_movements(client, later, owner).recoveries();
-        for_each_incoming_movement(recoveries, owner, |movement| payees.add_later_recovery(movement)).await?;
-    }
-
-    let institutions = client.institutions(owner.province.to_string()).page_size(PAGE_ROWS).all().await?;
-    let suspended = institutions.into_iter().filter_map(|one| Some((one.institution, one.suspension?.file)));
-    payees.record_suspensions(&suspended.collect());
-    Ok(())
-}
-
-fn all_movements(client: &Client, month: Month, owner: Owner) -> Pages<v1::ListMovementsRequest> {
+pub async fn month_totals(client: &Client, month: Month, owner: Owner) -> Result<MonthTotals, BuildError> {
     let area = owner.area.map(|area| area.to_string()).unwrap_or_default();
     let movements = client.movements(wire::format_month(month)).province(owner.province.to_string());
-    movements.area(area).with_local().page_size(PAGE_ROWS)
-}
-
-/// Visits the movements whose payee is an area of the owner.
-async fn for_each_incoming_movement(
-    mut pages: Pages<v1::ListMovementsRequest>,
-    owner: Owner,
-    mut visit: impl FnMut(&Movement),
-) -> Result<(), BuildError> {
+    let mut pages = movements.area(area).with_local().page_size(PAGE_ROWS);
+    let mut totals = MonthTotals::default();
     while let Some(page) = pages.next().await? {
         for message in &page.value {
             let movement = wire::movement_from_proto(message).map_err(invalid)?;
             if owner.contains(movement.payee) {
-                visit(&movement);
+                totals.add(&movement);
             }
         }
     }
-    Ok(())
+    Ok(totals)
 }
 
 /// The days of a month, such as `2026-10-03`.
@@ -203,7 +164,6 @@ impl MonthReader {
             obligations: obligations.own,
             is_consistent,
             position,
-            has_local_movements: self.has_local_movements().await?,
         })
     }
 
@@ -211,21 +171,12 @@ impl MonthReader {
         self.client.movements(self.month()).province(self.province()).area(self.area())
     }
 
-    async fn has_local_movements(&self) -> Result<bool, BuildError> {
-        match self.movements().with_local().page_size(1).next().await {
-            Err(client::Error::Malformed { field, .. }) if field == "with_local" => Ok(false),
-            read => Ok(read.map(|_| true)?),
-        }
-    }
-
     async fn copy_movements(
         &self,
         data: &StatementData,
         statement: &mut StatementWriter,
     ) -> Result<(), BuildError> {
-        let movements =
-            if data.has_local_movements { self.movements().with_local() } else { self.movements() };
-        let mut pages = movements.page_size(PAGE_ROWS);
+        let mut pages = self.movements().with_local().page_size(PAGE_ROWS);
         while let Some(page) = pages.next().await? {
             for message in &page.value {
                 let movement = wire::movement_from_proto(message).map_err(invalid)?;

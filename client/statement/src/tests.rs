@@ -124,7 +124,6 @@ fn facts(state: &State, province: u8) -> StatementData {
         closed,
         obligations,
         is_consistent: true,
-        has_local_movements: false,
         position: position.map_or_else(CrossBorder::default, |position| CrossBorder {
             payable: sum_to_fen(position.owes),
             receivable: sum_to_fen(position.owed),

@@ -6,6 +6,7 @@ import { counterTypes } from './counter-words.js';
 import { generalType } from './general-words.js';
 import { measureTypes } from './measure-words.js';
 import { clearingTypes } from './month-item.js';
+import { runTypes } from './month-run.js';
 import { settingType } from './setting-words.js';
 import { typeOf } from './steps.js';
 
@@ -31,7 +32,10 @@ import { typeOf } from './steps.js';
  */
 
 /** @type {Record<string, TypeWords>} */
-const types = { ...counterTypes, ...clearingTypes, ...measureTypes };
+const types = { ...counterTypes, ...clearingTypes, ...runTypes, ...measureTypes };
+
+/** The transaction types whose results never have events. */
+const WITHOUT_EVENTS = [...Object.keys(runTypes), 'adjust_disbursement', 'name_institution'];
 
 /** @param {Item} item */
 const wordsOf = item => item.replacement ? settingType : types[typeOf(item.steps[0])] || generalType;
@@ -46,7 +50,8 @@ export const subjectOf = item => wordsOf(item).subject(item);
 export async function explain(item) {
   const words = await wordsOf(item).explain(item);
   // After a long outage or a restore, the desk learns that a transaction was done, but not with which amounts.
-  const isBare = item.state === 'done' && !item.application && item.steps.some(({ result }) => !result?.events.length);
+  const isBare = item.state === 'done' && !item.application &&
+    item.steps.some(step => !step.result?.events.length && !WITHOUT_EVENTS.includes(typeOf(step)));
   return isBare ? { ...words, headline: undefined, notes: [t('slip.bare')] } : words;
 }
 

@@ -3,6 +3,7 @@ export const en = {
   type: {
     confirm_clearing: 'Confirm clearing lines', dispute_clearing: 'Dispute a line', pay_clearing: 'Mark a payment',
     recall_clearing: 'Recall a payment', confirm_recall: 'Confirm a recall', close_period: 'Close the month',
+    order_disbursement: 'Payment run', report_disbursement: "The bank's answer",
   },
   act: {
     confirm: 'Confirm', dispute: 'Dispute', pay: 'Mark as paid', recall: 'Recall', withdraw: 'Withdraw the recall',
@@ -80,14 +81,35 @@ export const en = {
     payees: 'Sheet of payees',
   },
   payees: {
-    title: 'Last task: pay the institutions', counting: 'Adding up what is due…', due: 'Pay {amount} yuan to hospitals and pharmacies',
-    both: 'Pay {amount} yuan to hospitals and pharmacies, and collect {debts} yuan from others',
-    one: 'Of that, {amount} yuan to {institution}: ', recovered: '{amount} yuan were recovered since, and a later month deducts them',
-    withdrawn: 'recoveries of {amount} yuan were withdrawn since, and a later month pays them',
-    debt: "The sum includes the area's debt for withdrawn recoveries, which has a column of its own. No claim has that debt, so the area must pay it.",
-    suspended: 'it is suspended, case {file}', older: 'Earlier months',
-    more: 'The last sheet of the statement has each amount. The desk does not record who was paid. ' +
-      'Do not pay aid again that the insurance platform has paid with their claims.',
+    title: 'Last task: pay the institutions', open: 'Payees', counting: 'Adding up what is to pay…', gap: '. ',
+    due: 'Pay {amount} yuan to hospitals and pharmacies', none: 'Nothing is to pay', book: 'Nothing is to pay, but a run must book the month',
+    'sum.waiting': '{amount} yuan wait for the bank', 'sum.paid': '{amount} yuan are paid', 'sum.held': '{amount} yuan are held back',
+    'sum.debt': 'Institutions owe {amount} yuan, which later runs deduct',
+    RUN_STATE_BEFORE_RUNS: 'This month has no runs. Pay what is due for it, {amount} yuan in all',
+    RUN_STATE_SUPERSEDED: 'The run for {month} has taken over what was unpaid', RUN_STATE_EARLIER_INCOMPLETE: 'Complete the run for {month} first',
+    DISBURSEMENT_STATE_ORDERED: 'Waits for the bank', DISBURSEMENT_STATE_PAID: 'Paid', DISBURSEMENT_STATE_FAILED: 'Failed',
+    DISBURSEMENT_STATE_REPAID: 'Repaid by the institution', adjusted: 'Adjustment, case {file}', suspended: 'Suspended, case {file}',
+    'column.payee': 'Institution', 'column.due': 'Due for the month', 'column.carried': 'Carried over', 'column.reduced': 'Reduced since',
+    'column.paid': 'Paid', 'column.to_pay': 'To pay now', 'column.held': 'Held back', 'column.debt': 'Owes',
+    'column.amount': 'Amount', 'column.day': 'Day', 'column.state': 'State',
+    legend: 'Amounts are in yuan. To pay now = due + carried over − reduced since − paid. ' +
+      'Recoveries, cancellations and lower revisions after the end of the month reduce it.',
+    run: 'Begin a payment run', load: "Load the bank's answer", busy: 'Checking…', items: "The month's items", transfers: 'Disbursements',
+    filter: 'Name or code', many: 'The first {shown} of {count} rows are shown.',
+  },
+  run: {
+    total: '{count} {count:transfer|transfers}, {amount} yuan in all', payees: '{count} {count:institution|institutions}',
+    all: 'All {count} institutions', sum: 'To pay', empty: 'Nothing to pay',
+    will: 'The run orders {total}. Once it is approved, download its file for the bank or the finance system.',
+    'will.nothing': "The run pays nothing. It only books each institution's month.",
+    first: 'This is the first run of an area, so its earlier months count as paid. If one of them is not paid, begin with that. ' +
+      'If this month was paid otherwise, begin with the next.',
+    once: 'If the insurance platform pays aid with the monthly claims, it pays the amounts of the file in place of that aid.',
+    later: '{count} further {count:institution waits|institutions wait} for the next run.',
+    left: 'Left out', 'left.more': '{total}. Begin another run', next: "Give the file to the bank once. Then load the bank's answer on the month's page of payees.",
+    xlsx: 'Download the file (Excel)', csv: 'Download the file (CSV)', back: 'Back to the payees',
+    'results.will': "The bank's result is recorded for each row, once.",
+    'results.failed': 'The next run pays the failed rows again. Check that their money has not arrived.',
   },
   ask: {
     transfers: 'A province without a reference is left out.',

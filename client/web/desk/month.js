@@ -1,5 +1,5 @@
 // The month's end: what is to be done over all months, and below it one month. The addresses below a month are
-// `lines/PAYER/PAYEE`, `task/KIND`, `ACTION/PAYER/PAYEE`, `close`, and the anchors.
+// `lines/PAYER/PAYEE`, `task/KIND`, `ACTION/PAYER/PAYEE`, `payees`, `close`, and the anchors.
 import { h } from '../dom.js';
 import { answer } from '../parts.js';
 import { Problem } from '../server.js';
@@ -10,7 +10,7 @@ import { calendarOf, monthChoice, monthLink, monthWords } from './month-calendar
 import { actionPage, closePage } from './month-forms.js';
 import { closingTasks, nationMonth, nationTasks, standingsOf } from './month-nation.js';
 import { linesPage, officeMonth, officeTasks, taskPage } from './month-office.js';
-import { payeesTask } from './month-payees.js';
+import { payeesPage, payeesTask } from './month-payees.js';
 import { taskBoard } from './month-tasks.js';
 import { officeName } from './names.js';
 import { tariffNotice } from './tariffs.js';
@@ -69,6 +69,7 @@ async function overview(calendar, month, frame) {
 /** @type {(month: string, address: string[]) => Promise<?Element>} A page below a closed month of a province or a city. */
 async function pageBelow(month, [name, first = ALL, second = ALL]) {
   if (name === 'lines') return linesPage(await withPayments(await bookOf(month)), first, second);
+  if (name === 'payees') return payeesPage(month);
   if (name === 'task') return taskPage(await bookOf(month), first);
   const action = ACTIONS.find(known => known === name);
   if (!action) return null;

@@ -62,13 +62,13 @@ function setUp(effective, henanIsOutside) {
       register_institution: { institution, kind: 'INSTITUTION_KIND_HOSPITAL', area, wallet_open: true } })));
 }
 
-/** Starts the node. Its clock then stands at `LAST_MONTH_AT`. */
-export async function startLedger({ henanIsOutside = true } = {}) {
+/** Starts the node. Its clock then stands at `at`. */
+export async function startLedger({ henanIsOutside = true, at = LAST_MONTH_AT } = {}) {
   gongji(['cert', 'ca', '--out', path('ca')]);
   gongji(['person', 'new-key', '--out', path('person.key')]);
   ledgerCertificate('node/32000001');
   ledgerCertificate('all', ['national', 'province/32', 'province/41', 'operator']);
-  setClock(LAST_MONTH_AT - 24 * HOUR_MS);
+  setClock(at - 24 * HOUR_MS);
   const { child, ready } = await serve('node', gongjiLine('start', '--new', '--node', '32000001', '--listen-peer', '127.0.0.1:0',
     '--listen-api', '127.0.0.1:0', '--listen-console', '127.0.0.1:0', '--data-dir', path('data'), '--certs', path('node/32000001'),
     '--clock-ahead', path('clock'), '--stop-with-stdin'));
@@ -76,6 +76,6 @@ export async function startLedger({ henanIsOutside = true } = {}) {
   Object.assign(node, { child, api });
   env.GONGJI_ADDR = api;
   gongji(['cluster', 'init', '--voter', `32000001=${peer},${api}`]);
-  setUp(new Date(LAST_MONTH_AT - 12 * HOUR_MS).toISOString(), henanIsOutside);
-  await goTo(LAST_MONTH_AT);
+  setUp(new Date(at - 12 * HOUR_MS).toISOString(), henanIsOutside);
+  await goTo(at);
 }

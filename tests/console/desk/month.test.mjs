@@ -199,7 +199,6 @@ test('paying the hospitals is the last task, with its total and its sheet', asyn
   const { finance } = jiangsu;
   await look(finance);
   await finance.page.locator('.payees', { hasText: '向定点医药机构拨付 200.50' }).waitFor();
-  assert.ok('拨付' in sheetsOf((await download(finance, '下载拨付表')).content));
   await finance.inspect('month-payees');
 });
 
@@ -372,6 +371,10 @@ test('all provinces are paid with one approval, and the nation sees that all is 
   await finance.inspectBoth('month-transfers');
   await finance.fill('江苏省内：银行流水号', 'GH-0001');
   assert.match(await finance.check(), /银行流水号 GH-0001 已用于另一张业务单[^]*以下 1 项/, 'that was another line');
+  await finance.fill('应付河南', 'GH-0001');
+  assert.match(await finance.check(), /已标记过同一清算项.*查看该业务单/);
+  assert.match(await finance.focused(), /^应付河南/);
+  await finance.inspect('month-reference-used');
   await finance.fill('应付河南', 'GH-0002');
   await finance.fill('江苏省内', 'GH-0003');
   assert.match(await finance.check(), /^(?![^]*已用于)[^]*应付河南\s+2\s+800\.00\s+250\.00\s+550\.00\s+GH-0002\s+江苏省内.*GH-0003/);
@@ -417,6 +420,13 @@ test("the auditor's export has each payment with its amount and its reference, h
   const paid = rows.filter(row => row[4]?.startsWith('GH-')).map(row => `${row[4]} ${row[3]}`);
   assert.deepEqual(paid.sort(), ['GH-0001 450', 'GH-0002 300', 'GH-0002 500', 'GH-0003 80']);
   assert.ok(rows.some(row => row[3] === '300' && row[5] === 'YB-2026-9'));
+
+  const [approved, failure, details] = ['复核时间', '未办理原因', '办理内容'].map(heading => rows[2].indexOf(heading));
+  const refused = rows.filter(row => row[2] === '未能办理');
+  assert.match(refused.map(row => `${row[approved]} ${row[failure]}`).join(), /^[\d-]{10} [\d:]{8} 该清算项在经办之后有变化/);
+  await henan.approver.visit('office');
+  const theirs = sheetsOf((await download(henan.approver, '全部导出为工作簿')).content)['业务台账'];
+  assert.ok(theirs.some(row => row[details] === '原因说明：重复计算'));
 });
 
 test('a recall in a month that was paid long ago is found from the page of a later one', async () => {
@@ -426,6 +436,6 @@ test('a recall in a month that was paid long ago is found from the page of a lat
     { caller: { province: '32' }, recall_clearing: { ...line, amount: '80.00', file: 'YB-2026-10' } });
   await jiangsu.finance.page.reload();
   assert.match(await look(jiangsu.finance), /1 项待办[^]*申请撤回 1 项付款，共 80\.00 元[^]*该月无往来/);
-  await jiangsu.finance.page.locator('.payees', { hasText: /拨付 200\.50.*拨付 0\.00/ }).waitFor();
+  await jiangsu.finance.page.locator('.payees', { hasText: /拨付 200\.50.*没有应付的款项/ }).waitFor();
   await Promise.all([jiangsu, henan, nation].flatMap(({ finance, approver }) => [finance.close(), approver.close()]));
 });

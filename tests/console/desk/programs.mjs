@@ -25,7 +25,7 @@ export const env = { ...process.env, GONGJI_ADDR: '', GONGJI_CERTS: path('all'),
 export const gongjiLine = (...args) => /** @type {[string, string[]]} */ (command(...args)).flat();
 
 /** @type {(line: string[], input?: string) => string} Runs a program to its end, and returns its output. */
-export const run = ([program, ...args], input) => execFileSync(program, args, { cwd: root, env, input, encoding: 'utf8', stdio: 'pipe' });
+export const run = ([program, ...args], input) => execFileSync(program, args, { cwd: root, env, input, encoding: 'utf8', stdio: 'pipe', maxBuffer: Infinity });
 
 /** @type {(args: string[], input?: string) => string} */
 export const gongji = (args, input) => run(gongjiLine(...args), input);

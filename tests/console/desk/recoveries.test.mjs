@@ -120,20 +120,12 @@ test('the case shows the suspension, and finance sees both beside what the close
   await maker.inspectBoth('case-recovered');
 
   const finance = await signIn('ma.li');
-  const warning = finance.page.locator('.payees li');
-  await warning.waitFor();
-  assert.match(
-    await finance.text('.payees li'),
-    /P41010000001 应拨付 5,700\.00 元：此后已追回 5,548\.00 元.*已暂停联网结算，案号 JC-2/,
-  );
-  await finance.inspectBoth('month-payees-warned', () => warning.waitFor());
-  const rows = sheetsOf(await download(finance, '下载拨付表'))['拨付'];
+  await finance.visit(`month/${LAST_MONTH}/payees`);
+  assert.match(await finance.text('.balances'), /已暂停联网结算，案号 JC-2\s+5,700\.00\s+0\.00\s+5,548\.00\s+0\.00\s+0\.00\s+152\.00/);
+  const [heads, row] = sheetsOf(await download(finance, '下载拨付表'))['拨付'].slice(2);
   assert.deepEqual(
-    rows.slice(2, 4).map(row => row.slice(5, 8)),
-    [
-      ['应拨付', '此后追回', '暂停结算文号'],
-      ['5700', '5548', 'JC-2'],
-    ],
+    ['本月发生额', '此后追回', '本次应付', '暂缓支付', '暂停结算文号'].map(head => row[heads.indexOf(head)]),
+    ['5700', '5548', '0', '152', 'JC-2'],
   );
   await finance.close();
 });

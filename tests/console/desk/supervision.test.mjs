@@ -132,6 +132,15 @@ test('he suspends the pharmacy, and recovers the payments of its case in one ite
   await finish(supervisor, colleague, 'recover', /追回 49,900\.00.*JC-1.*P41010000001.*2 笔/s);
   assert.deepEqual(payments.map(payment => query('payment', payment).payment.refunded), ['30000.00', '19900.00', '0.00']);
   assert.equal(query('relation', relation).relation.unused, '0.00');
+
+  for (const [term, count] of /** @type {const} */ ([['c-1', 2], [payments[2], 0], [payments[1], 1]])) {
+    await supervisor.visit('office');
+    await supervisor.fill('业务单号', term);
+    await supervisor.page.keyboard.press('Enter');
+    await until(`${term} finds ${count} items`, async () => await supervisor.page.locator('.items tbody tr').count() === count);
+  }
+  const [download] = await Promise.all([supervisor.page.waitForEvent('download'), supervisor.press('全部导出为 csv')]);
+  assert.match(readFileSync(await download.path(), 'utf8').split('\r\n')[1], new RegExp(`${stranger}\t","${owner}\t`));
   await Promise.all([supervisor.close(), colleague.close()]);
 });
 
@@ -303,6 +312,10 @@ test('a form of a setting keeps only what was typed, and a refusal names the fie
 
 test('the only approver is told that nobody could approve his own item', async () => {
   const approver = await signIn('lin.tao');
+  await approver.visit('other/suspend');
+  assert.match(await approver.text('.panel'), /没有其他人可以复核/);
+  assert.equal(await approver.page.locator('main input').count(), 0);
+  await approver.inspectBoth('no-approver');
   const suspend = { party: { institution: 'P41010000002' }, reason: 'SUSPENSION_REASON_OTHER', file: 'JC-3' };
   assert.equal((await post(approver, '/desk/items', { transactions: [{ suspend }] })).error.reason, 'NO_APPROVER');
   await approver.close();

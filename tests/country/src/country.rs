@@ -7,7 +7,7 @@ use crate::expected::Refusals;
 use crate::expected::relation::{LateReturn, Relation};
 use crate::money::Fen;
 use crate::parties::bill::Bill;
-use crate::parties::clerks::{self, Ending, SentItem, Team, Work};
+use crate::parties::clerks::{self, Ending, Request, SentItem, Team, Work};
 use crate::parties::hospital::{Hospital, Message};
 use crate::parties::people::{Person, id_of};
 use crate::parties::province::Province;
@@ -54,6 +54,8 @@ pub struct Country {
     pub statements: BTreeMap<(String, &'static str), Fen>,
     /// What the areas have paid to each institution, and into the funds for the premiums of each province.
     pub bank_accounts: BTreeMap<String, Fen>,
+    /// What each province holds back from a suspended institution, or below zero what that owes it.
+    pub unsettled: BTreeMap<(&'static str, String), Fen>,
     /// The family that the last step has concerned.
     pub last_family: Option<usize>,
     /// Until this moment, gateways may miss the ledger, because nodes were killed.
@@ -131,10 +133,26 @@ impl Country {
         fields: &[Value],
     ) -> Result<Vec<Done>, String> {
         self.read_cards(team.maker, fields).await;
+        self.send_item(team, transaction_type, Request::typed(transaction_type, fields)).await
+    }
+
+    /// Sends an item whose transactions the desk makes. Nothing may prevent them.
+    pub async fn demand_item(&mut self, team: Team, transaction_type: &str, request: Request) {
+        let results = self.send_item(team, transaction_type, request).await;
+        self.ensure(results.is_ok(), &format!("{transaction_type} must not be refused"));
+    }
+
+    async fn send_item(
+        &mut self,
+        team: Team,
+        transaction_type: &str,
+        request: Request,
+    ) -> Result<Vec<Done>, String> {
+        let told = format!("{} at the desk: {} {}", team.maker.name(), request.path, request.body);
         let kill_at = self.chance(DESK_KILL_PROBABILITY).then(|| self.rng.random());
         let desk = self.desk(team.maker);
         desk.broken_requests.set(0);
-        let ending = Work { team, transaction_type, fields, kill_at }.carry_out(desk).await;
+        let ending = Work { team, transaction_type, request, kill_at }.carry_out(desk).await;
         let was_cut_off = desk.broken_requests.get() > 0;
 
         let results = match ending {
@@ -149,11 +167,7 @@ impl Country {
             }
         };
         let outcome = results.as_ref().map_or_else(String::as_str, |_| "done");
-        self.tell(format!(
-            "{} at the desk: {transaction_type} {}: {outcome}",
-            team.maker.name(),
-            Value::from(fields)
-        ));
+        self.tell(format!("{told}: {outcome}"));
         results
     }
 

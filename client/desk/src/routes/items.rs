@@ -35,7 +35,12 @@ pub async fn draft(
     Extension(maker): Extension<Clerk>,
     Json(typed): Json<Typed>,
 ) -> Result<Response> {
-    let item = desk.workflow.draft(&maker, typed).await?;
+    Ok(json_response(&draft_for_approval(&desk, &maker, typed).await?.to_json(&maker)))
+}
+
+/// Makes a draft, unless it needs an approver and the desk has none for it.
+pub(super) async fn draft_for_approval(desk: &Desk, maker: &Clerk, typed: Typed) -> Result<Item> {
+    let item = desk.workflow.draft(maker, typed).await?;
     if item.needs_approval
         && !desk.credentials().staff.values().any(|clerk| item.permits_action(clerk, Action::Approve))
     {
@@ -46,7 +51,7 @@ pub async fn draft(
         };
         return Err(Error::forbidden("NO_APPROVER", text));
     }
-    Ok(json_response(&item.to_json(&maker)))
+    Ok(item)
 }
 
 pub async fn show(
@@ -130,6 +135,6 @@ pub async fn list(
     Ok(json_response(&json!({"items": items})))
 }
 
-fn parse_id(text: &str) -> Result<ItemId> {
+pub(super) fn parse_id(text: &str) -> Result<ItemId> {
     text.parse().map_err(|_| Error::not_found())
 }

@@ -25,7 +25,8 @@ const MAX_CASE_PAYMENTS: usize = 1_000;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Filter {
-    /// The id of an item or a person, a bank's reference, a case number, or an institution's code.
+    /// The id of an item, a person or a payment, a bank's reference, an institution's code, or a case number
+    /// or a part of it.
     term: Option<String>,
     /// The login or the name of the maker or the checker.
     clerk: Option<String>,

@@ -15,7 +15,7 @@ use uuid::Uuid;
 /// The name of the file in the data directory.
 pub const FILE_NAME: &str = "items.redb";
 /// The format of the tables and their values. Format 1 lacks the state `Applied`, and has other search terms
-/// or none. Format 2 lacks the state `Lost`.
+/// or none. Format 2 lacks the state `Lost`, and has fewer search terms.
 const FORMAT: u32 = 3;
 const MAX_LISTED_ITEMS: usize = 50;
 /// The number of transactions after which a list ends early.
@@ -35,7 +35,7 @@ const DRAFTS: TableDefinition<u128, ()> = TableDefinition::new("drafts");
 const OPEN: TableDefinition<u128, ()> = TableDefinition::new("open");
 /// The items that are no drafts, by the login of their maker.
 const BY_MAKER: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_maker");
-/// The items that are not drafts, by their search terms. It is rebuilt when a file of format 1 is upgraded.
+/// The items that are not drafts, by their search terms. It is rebuilt when the format is raised.
 const BY_TERM: TableDefinition<(&str, u128), ()> = TableDefinition::new("by_term");
 
 /// A search for the items that were made in a time range, and have `term` if it is given.
@@ -100,7 +100,7 @@ impl ItemFile {
             if owner != office {
                 return Err(program::tr!("it has the items of the office {owner}", owner).into());
             }
-            if format < 2 {
+            if format < FORMAT {
                 transaction.delete_table(BY_TERM)?;
                 for entry in transaction.open_table(ITEMS)?.iter()? {
                     add_to_lists(&transaction, &serde_json::from_slice(entry?.1.value())?)?;
@@ -343,13 +343,13 @@ mod tests {
         let item = Item { state: State::Done, ..death(&clerk("li"), DAY) };
         let file = open().expect("a file");
         file.put(&item).expect("stored");
-        mark(file, 1);
+        mark(file, FORMAT - 1);
 
         let file = open().expect("a file");
         let search = Search { term: item.search_terms().into_iter().next(), ..Search::default() };
         assert!(search.term.is_some());
         assert_eq!(file.search(&search, |_| true).expect("a page").items.len(), 1);
-        assert_ne!(mark(file, FORMAT + 1), 1, "a desk that reads format 1 would open the file");
+        assert_eq!(mark(file, FORMAT + 1), FORMAT, "an earlier desk would open the file");
         assert!(open().is_err());
     }
 

@@ -351,6 +351,6 @@ async fn recoveries_keep_their_case_numbers_and_lower_nobody_elses_pay() {
     let henan = build(&secured, "41", &second).await;
     assert_eq!(henan.text("拨付", HOSPITAL, "追回文号"), "YB-2；YB-3");
     let (_, sheet) = henan.sheets.iter().find(|(name, _)| name == "拨付").expect("the sheet");
-    let says_both = |cell: &Data| cell.to_string().contains("应拨付 30.00 元，应向其他机构扣回 150.00 元");
+    let says_both = |cell: &Data| cell.to_string().contains("叁拾元整；另有机构欠款 150.00 元");
     assert!(sheet.used_cells().any(|(.., cell)| says_both(cell)), "{sheet:?}");
 }

@@ -18,8 +18,12 @@ pub fn told(country: &Country) -> BTreeMap<String, Fen> {
 }
 
 /// Compares the bank accounts with what their owners had been told at the end of the last month that is paid.
+/// Only a suspension or a debt may make a difference.
 pub fn compare_banks(country: &Country, told: &BTreeMap<String, Fen>) {
     let mut paid = country.bank_accounts.clone();
+    for ((_, payee), unsettled) in &country.unsettled {
+        *paid.entry(payee.clone()).or_default() += unsettled;
+    }
     paid.retain(|_, amount| *amount != 0);
     assert_eq!(&paid, told, "the bank accounts of the payees, and what they were told");
 }

@@ -23,7 +23,8 @@ const AT_ONCE: [&str; 9] = [
 const CORRECTIONS: [&str; 7] =
     ["recall_import", "register_death", "date_death", "revoke_death", "replace_id", "free_id", "undo_join"];
 /// What finance prepares for a second person.
-const CLEARING: [&str; 6] = [
+const CLEARING: [&str; 7] = [
+    "adjust_disbursement",
     "confirm_clearing",
     "dispute_clearing",
     "pay_clearing",
@@ -73,11 +74,26 @@ pub struct SentItem {
     pub results: Vec<Value>,
 }
 
+/// The request for a draft.
+pub struct Request {
+    pub path: String,
+    pub body: Value,
+}
+
+impl Request {
+    /// The request of a form, with the fields of each transaction.
+    pub fn typed(transaction_type: &str, fields: &[Value]) -> Request {
+        let transactions: Vec<Value> =
+            fields.iter().map(|fields| json!({transaction_type: fields})).collect();
+        Request { path: "/desk/items".into(), body: json!({"transactions": transactions}) }
+    }
+}
+
 /// A piece of work: transactions of one transaction type.
 pub struct Work<'a> {
     pub team: Team,
     pub transaction_type: &'a str,
-    pub fields: &'a [Value],
+    pub request: Request,
     /// The moment at which the desk is killed, if it is: from 0 at the click on "send" to 1 at about the
     /// outcome.
     pub kill_at: Option<f64>,
@@ -95,12 +111,9 @@ pub enum Ending {
 impl Work<'_> {
     /// Drafts an item and sees it through. One that the desk no longer accepts is made again.
     pub async fn carry_out(mut self, desk: &Desk) -> Ending {
-        let transactions: Vec<Value> =
-            self.fields.iter().map(|fields| json!({self.transaction_type: fields})).collect();
-        let request = json!({"transactions": transactions});
         for _ in 0..MAX_DRAFTS {
             let started = Instant::now();
-            let draft = desk.post(self.team.maker, "/desk/items", &request).await.json();
+            let draft = desk.post(self.team.maker, &self.request.path, &self.request.body).await.json();
             if let Some(reason) = foreseen_refusal(&draft) {
                 return Ending::Foreseen { reason };
             }
@@ -125,7 +138,7 @@ impl Work<'_> {
                 });
             }
         }
-        panic!("{MAX_DRAFTS} items in a row were outdated: {request}");
+        panic!("{MAX_DRAFTS} items in a row were outdated: {}", self.request.body);
     }
 
     /// Sends a draft, has it approved, and waits for its outcome. Returns it with those who had a hand in it,

@@ -6,7 +6,6 @@ use crate::deployment::desk::Clerk;
 use crate::deployment::ledger::Role;
 use crate::deployment::programs::Invocation;
 use crate::money::{self, Fen, fen, items, text, yuan};
-use crate::parties::rows::institution;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::Cursor;
@@ -41,11 +40,10 @@ pub async fn clear(country: &mut Country, first_day: Date) {
         let others: BTreeMap<String, StatementRow> =
             others.into_iter().map(|row| (row["their province"].clone(), row)).collect();
         statements.insert(province, others);
-        for row in payees {
-            let payee =
-                if row["institution"].is_empty() { province } else { institution(&row["institution"]) };
-            *country.bank_accounts.entry(payee.to_owned()).or_default() += money::parse(&row["due"]);
+        for premium in payees.iter().filter(|row| row["institution"].is_empty()) {
+            *country.bank_accounts.entry(province.to_owned()).or_default() += money::parse(&premium["due"]);
         }
+        super::payment_runs::pay_institutions(country, &month, province).await;
     }
     for (province, rows) in &statements {
         for (other, row) in rows {
@@ -140,7 +138,7 @@ async fn statement(country: &Country, month: &str, province: &'static str) -> [V
     })
 }
 
-fn read_page(file: impl std::io::Read) -> Vec<StatementRow> {
+pub(super) fn read_page(file: impl std::io::Read) -> Vec<StatementRow> {
     let mut reader = csv::Reader::from_reader(file);
     let english = |heading: &str| heading.split_once(' ').expect("two languages").1.to_owned();
     let headings: Vec<String> = reader.headers().expect("headings").iter().map(english).collect();

@@ -87,6 +87,7 @@ pub fn parties(mut rng: StdRng, clock: Clock, folder: &Path, ledger: Ledger) -> 
         days: Vec::new(),
         statements: Default::default(),
         bank_accounts: Default::default(),
+        unsettled: Default::default(),
         last_family: None,
         disturbed_until: None,
         are_tills_closed: false,

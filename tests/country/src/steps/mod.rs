@@ -15,6 +15,7 @@ pub mod ids;
 mod institutions;
 pub mod jobs;
 pub mod lives;
+mod payment_runs;
 pub mod quotas;
 pub mod revisions;
 pub mod till;
@@ -106,6 +107,7 @@ pub fn rare_outcomes() -> Vec<String> {
         appeals::OWED_AFTER_CLOSING,
         appeals::REVERSED,
         clearing::PAYMENT_RECALLED,
+        payment_runs::TRANSFER_FAILED,
         exports::ARRIVED,
         exports::CONFLICT,
         exports::REPEATED,

@@ -68,6 +68,36 @@ async fn the_nation_closes_a_month_and_a_province_confirms_and_pays_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_bank_reference_marks_a_line_once_and_another_line_with_a_warning() {
+    let ledger = Ledger::new().await;
+    let cluster = &ledger.secured.cluster;
+    cluster.done(cluster.national().close_period(&ledger.month)).await;
+    for province in ["32", "41"] {
+        let agency = cluster.acting_as(Caller::province(province));
+        cluster.done(agency.confirm_clearing(&ledger.month, SUZHOU, ZHENGZHOU, "600.00")).await;
+    }
+    let desk = ledger.desk("32").await;
+    let [finance, chief] = ["finance", "chief"].map(|login| desk.browser(login));
+    let mark = async |payee: &str, reference: &str| {
+        let mut pay = about_line(&ledger, "pay_clearing", "200.00");
+        pay["pay_clearing"]["payee"] = payee.into();
+        finance.post("/desk/items", json!({"transactions": [pay], "references": {"41": reference}})).await
+    };
+
+    // An item that was rejected has marked nothing.
+    let rejected = finance.click("send", &mark(ZHENGZHOU, "GH-1").await.ok()).await.in_state("waiting");
+    chief.click("reject", &rejected).await.in_state("rejected");
+    let first = finance.click("send", &mark(ZHENGZHOU, "GH-1").await.ok()).await.in_state("waiting");
+    assert_eq!(first["same_references"], json!({}));
+    chief.finish("approve", &first).await.in_state("done");
+
+    let error = mark(ZHENGZHOU, "ｇｈ－1").await.refused(409, "REFERENCE_USED");
+    assert_eq!(json!([error["field"], error["item"]]), json!(["reference-41", first["id"]]));
+    assert_eq!(mark("410300", "GH-1").await.ok()["same_references"], json!({"GH-1": first["id"]}));
+    assert_eq!(mark(ZHENGZHOU, "GH-2").await.ok()["same_references"], json!({}));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_step_of_a_long_item_gets_its_own_dry_run() {
     let ledger = Ledger::new().await;
     let cluster = &ledger.secured.cluster;

@@ -19,6 +19,7 @@ async fn staff_sign_in_with_their_own_certificate_or_through_the_proxy() {
     let li = json!({
         "login": "li", "name": "李娜", "office": "320500", "roles": ["counter"],
         "desk": "32", "has_person_key": true, "inbox": 0, "masks": {},
+        "has_approver": true, "has_provincial_approver": true,
     });
     let claims_more =
         desk.browser("li").with("x-remote-user: chief").with("gongji-on-behalf-of: staff/32/chief");

@@ -101,6 +101,7 @@ async fn supervisors_find_the_work_of_their_office_and_nobody_else_lists_it() {
         (json!({"clerk": "both"}), &all[..]),
         (json!({"clerk": "李娜"}), &all[1..2]),
         (json!({"term": " yb-1"}), &all[1..2]),
+        (json!({"term": "B-"}), &all[1..2]),
         (json!({"term": FATHER}), &all[1..]),
         (json!({"before": recalled["id"]}), &all[2..]),
         (json!({"until": 1_000}), &[]),
@@ -126,6 +127,20 @@ async fn supervisors_find_the_work_of_their_office_and_nobody_else_lists_it() {
         assert_eq!(transaction_types, ["deactivate_wallet", "recall_import", "set_quota"]);
     }
     assert!(ledger.decisions("staff/320100/both").await.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn staff_learn_before_any_form_whether_a_colleague_could_approve_it() {
+    let ledger = Ledger::new().await;
+    let mut desk = ledger.desk_via("32", &ledger.address());
+    desk.edit("chief = { office = '32'", "chief = { office = '320100'");
+    desk.edit("province = { office = '32', role = 'counter' }", "");
+    desk.start().await;
+    for (login, expected) in [("wang", [true, false]), ("chief", [true, false]), ("finance", [false, false])]
+    {
+        let me = desk.browser(login).get("/desk/me").await.ok();
+        assert_eq!([&me["has_approver"], &me["has_provincial_approver"]], expected, "{login}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
