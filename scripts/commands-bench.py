@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Times each query and each command on a ledger with months of bills, and on one in which the others have ten times as much.
 
-Jiangsu and Henan have the same records in both, so a row about them should cost the same. docs/benchmarks.md has the figures.
+Jiangsu and Henan have the same records in both, so a row about them should cost the same. docs/reference/benchmarks.md has the figures.
 """
 
 import argparse

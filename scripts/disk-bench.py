@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures one province's node at the national peak, with a ledger that is on a slow disk. docs/benchmarks.md has the figures."""
+"""Measures one province's node at the national peak, with a ledger that is on a slow disk. docs/reference/benchmarks.md has the figures."""
 
 import argparse
 import asyncio

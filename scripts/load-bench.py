@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Times the loads of persons from csv and from xlsx, with a real node. docs/benchmarks.md has the figures."""
+"""Times the loads of persons from csv and from xlsx, with a real node. docs/reference/benchmarks.md has the figures."""
 
 import argparse
 import os

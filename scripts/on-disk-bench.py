@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures what a ledger costs whose records are on disk. docs/benchmarks.md has the figures."""
+"""Measures what a ledger costs whose records are on disk. docs/reference/benchmarks.md has the figures."""
 
 import argparse
 import asyncio

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Plays everybody but the app, for docs/app.md. It needs the nodes of `scripts/cluster.sh start --roles`.
+# Plays everybody but the app, for docs/developer/app.md. It needs the nodes of `scripts/cluster.sh start --roles`.
 #   other-parties.sh open                 opens Suzhou and Zhengzhou under the policy of October 2026, registers a hospital
 #                                         in Zhengzhou, and lets Jiangsu keep its accounts outside
 #   other-parties.sh fund APPLICATION     Jiangsu funds an application, as its bridge would

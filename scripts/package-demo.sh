@@ -2,7 +2,7 @@
 # Builds the four packages on a Debian for x86-64, installs each one, runs its demo, and removes it. The programs for ARM
 # run under qemu-user. Then nodes of both processors form one cluster, and must have the same digest after a load.
 # The machine stays as it is: each installation goes to an overlay that only this test sees.
-# Needs root, Linux 6.7, and the tools that docs/install.md names. Without them, the exit code is 77.
+# Needs root, Linux 6.7, and the tools that docs/operator/install.md names. Without them, the exit code is 77.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ "$(id -u) $(uname -m)" != "0 x86_64" ] || ! type rpmbuild qemu-aarch64 aarch64-linux-gnu-strip >/dev/null 2>&1; then

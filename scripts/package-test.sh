@@ -183,7 +183,7 @@ step "make a new system"
 codename=$(. /etc/os-release && echo "$VERSION_CODENAME")
 debootstrap --variant=minbase --include=systemd-sysv,sudo,procps,iproute2,needrestart "$codename" "$root" >"$folder/log" || fail "$(tail "$folder/log")"
 cp target/package/gongji_0.8.0_"$(dpkg --print-architecture)".deb "$root/srv"
-cat docs/{install,upgrade,cluster,operation,backup,desk,load}.md >"$root/srv/README.md"
+cat docs/operator/{install,upgrade,cluster,operation,backup,desk}.md docs/province/load.md >"$root/srv/README.md"
 mv target/package/gongji_0.9.0_* "$root/srv"
 echo 'APT::Get::Assume-Yes "true"; Dpkg::Use-Pty "false"; quiet "2";' >"$root/etc/apt/apt.conf.d/yes"
 echo "127.0.0.1 $(hostname)" >>"$root/etc/hosts"

@@ -2,7 +2,7 @@
 # Builds a Debian package and an RPM package in target/package, and SHA256SUMS beside them:
 #   scripts/package.sh [VERSION] [--for x86_64|aarch64] [--program FILE]
 # FILE is gongji, and gongji-bridge must lie beside it. Without FILE, it builds the programs, for this machine's processor
-# unless --for names the other one. docs/install.md says what this needs.
+# unless --for names the other one. docs/operator/install.md says what this needs.
 # The folder scripts/package has all files that are not generated.
 set -eu
 export LC_ALL=C.UTF-8
@@ -24,7 +24,7 @@ esac
 strip=strip run=()
 [ "$processor" = "$(uname -m)" ] || strip=$processor-linux-gnu-strip run=("qemu-$processor" -L "/usr/$processor-linux-gnu")
 for tool in mvn dpkg-deb "$strip" "${run[0]:-true}"; do
-  type "$tool" >/dev/null 2>&1 || { echo "$tool is missing: see docs/install.md" >&2; exit 1; }
+  type "$tool" >/dev/null 2>&1 || { echo "$tool is missing: see docs/operator/install.md" >&2; exit 1; }
 done
 
 if [ -z "$program" ]; then

@@ -5,9 +5,9 @@ set -eu
 cd "$(dirname "$0")/.."
 export LC_ALL=C
 # The Chinese of these has another name. All other pages have the same name in both languages.
-pages=(README.md docs/{audit,submit,statements,monitoring/README}.md)
-for page in docs/zh/*.md; do
-  [ ! -e "docs/${page##*/}" ] || pages+=("docs/${page##*/}")
+pages=(README.md docs/{auditor/audit,developer/submit,staff/statements,monitoring/README}.md)
+for page in docs/zh/*.md docs/zh/*/*.md; do
+  [ ! -e "${page/zh\//}" ] || pages+=("${page/zh\//}")
 done
 [ "${1:-}" = --print ] || exec >docs/zh/translated.sha256
 sha256sum "${pages[@]}"

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The Java library. docs/java.md says how to build and use it. debian.xml replaces these versions with those of Debian. -->
+<!-- The Java library. docs/developer/java.md says how to build and use it. debian.xml replaces these versions with those of Debian. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>gongji</groupId>

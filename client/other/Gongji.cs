@@ -141,7 +141,7 @@ public class Gongji {
     public static void Main(string[] arguments) {
         var ledger = new Gongji(arguments[0], Environment.GetEnvironmentVariable("GONGJI_CERTS"));
         string patient = arguments[1], hospital = arguments[2], bill = ledger.NewId();
-        // Writes a revision of a bill. The highest one counts. docs/platform.md says when to send which.
+        // Writes a revision of a bill. The highest one counts. docs/province/platform.md says when to send which.
         Func<int, string, bool, string> revision = (number, amount, exact) => ("{'request_id':'" + ledger.NewId()
             + "','caller':{'institution':'" + hospital + "'},'revise_bill':{'bill':'" + bill + "','revision':" + number
             + ",'beneficiary':'" + patient + "','amount':'" + amount + "','exact':" + (exact ? "true" : "false") + "}}")

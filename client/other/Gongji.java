@@ -166,7 +166,7 @@ public class Gongji {
         return context.getSocketFactory();
     }
 
-    /** Writes a revision of a bill. The highest one counts. docs/platform.md says when to send which. */
+    /** Writes a revision of a bill. The highest one counts. docs/province/platform.md says when to send which. */
     private String revision(String hospital, String bill, int number, String patient, String amount, boolean exact) throws Exception {
         String text = "{'request_id':'" + newId() + "','caller':{'institution':'" + hospital + "'},'revise_bill':{'bill':'" + bill
             + "','revision':" + number + ",'beneficiary':'" + patient + "','amount':'" + amount + "','exact':" + exact + "}}";

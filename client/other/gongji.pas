@@ -173,7 +173,7 @@ var
   Bill: string;
   Answer: TAnswer;
 
-  { Writes a revision of a bill. The highest one counts. docs/platform.md says when to send which. }
+  { Writes a revision of a bill. The highest one counts. docs/province/platform.md says when to send which. }
   function Revision(Number: Integer; const Amount: string; Exact: Boolean): string;
   begin
     Result := Format('{"request_id":"%s","caller":{"institution":"%s"},"revise_bill":' +

@@ -102,7 +102,7 @@ def samples(ledger, patient, hospital):
     bill = ledger.new_id()
 
     def revision(number, amount, exact):
-        """Writes a revision of a bill. The highest one counts. docs/platform.md says when to send which."""
+        """Writes a revision of a bill. The highest one counts. docs/province/platform.md says when to send which."""
         call = {"bill": bill, "revision": number, "beneficiary": patient, "amount": amount, "exact": exact}
         return json.dumps({"request_id": ledger.new_id(), "caller": {"institution": hospital}, "revise_bill": call})
 

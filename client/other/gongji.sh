@@ -70,7 +70,7 @@ new_id() {
 }
 
 samples() { # PATIENT HOSPITAL
-  # Writes a revision of a bill. The highest one counts. docs/platform.md says when to send which.
+  # Writes a revision of a bill. The highest one counts. docs/province/platform.md says when to send which.
   revision() { # NUMBER AMOUNT EXACT
     call="\"bill\":\"$bill\",\"revision\":$1,\"beneficiary\":\"$patient\",\"amount\":\"$2\",\"exact\":$3"
     echo "{\"request_id\":\"$(new_id)\",\"caller\":{\"institution\":\"$hospital\"},\"revise_bill\":{$call}}"

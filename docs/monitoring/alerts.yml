@@ -200,7 +200,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The last export of the {{ $labels.table }} of {{ $labels.office }} that was loaded or compared is more than 36 hours old"
-          next: "See that the office exports the table, and that its daily job runs: docs/load.md"
+          next: "See that the office exports the table, and that its daily job runs: docs/province/load.md"
       - alert: GongjiExportFailed
         expr: >-
           max by (office, table) (
@@ -211,19 +211,19 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The load or the comparison of the {{ $labels.table }} of {{ $labels.office }} has failed"
-          next: "The log of the office's daily job says why: docs/load.md"
+          next: "The log of the office's daily job says why: docs/province/load.md"
       - alert: GongjiInstitutionUnknown
         expr: sum by (province) (increase(gongji_unknown_institutions_total[1h])) > 0
         labels: { severity: warning }
         annotations:
           summary: "Patients with donors pay cash at an institution of province {{ $labels.province }} that the ledger lacks"
-          next: "The node's log names the code. Load the province's institutions: docs/institutions.md"
+          next: "The node's log names the code. Load the province's institutions: docs/province/institutions.md"
       - alert: GongjiWrongPersonKey
         expr: increase(gongji_wrong_person_keys_total[10m]) > 0
         labels: { severity: critical }
         annotations:
           summary: "A client of {{ $labels.instance }} has another pseudonymisation key than the ledger, so its patients get no aid"
-          next: "The node's log names its certificate. Give it the key that is in use: docs/persons.md"
+          next: "The node's log names its certificate. Give it the key that is in use: docs/province/persons.md"
       - alert: GongjiCatchingUp
         expr: >-
           max by (province) (gongji_catching_up{scope="national"} or (gongji_catching_up and on (province) gongji_node_info)) > 0
@@ -231,4 +231,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Province {{ $labels.province }} has not caught up after a restore, so its gateways hold cancellations"
-          next: "gongji catch-up shows what is left: docs/catch-up.md"
+          next: "gongji catch-up shows what is left: docs/province/catch-up.md"

@@ -50,14 +50,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The book does not cover the quotas of {{ $value }} accounts, so they do not pay"
-          next: "See Uncovered quotas in docs/bridge-repair.md"
+          next: "See Uncovered quotas in docs/province/bridge-repair.md"
       - alert: GongjiBridgeIdsFreed
         expr: gongji_bridge_freed_ids > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} ids have changed hands, and the book is not called with them"
-          next: "See A wrong number in docs/bridge-procedures.md, then gongji-bridge confirm-id"
+          next: "See A wrong number in docs/alternatives/bridge-procedures.md, then gongji-bridge confirm-id"
       - alert: GongjiBridgeAccountsWait
         expr: gongji_bridge_waiting_accounts - gongji_bridge_refused_accounts > 0
         for: 15m
@@ -78,7 +78,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The certificate with which {{ $labels.instance }} calls the ledger expires within 30 days"
-          next: "Renew it, or its intermediate authority: docs/certificates.md"
+          next: "Renew it, or its intermediate authority: docs/operator/certificates.md"
       - alert: GongjiBridgeDonorsUnknown
         expr: increase(gongji_bridge_declines_total{reason="ACCOUNT_UNKNOWN"}[1h]) > 0
         labels: { severity: warning }

@@ -71,4 +71,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The certificate with which {{ $labels.instance }} calls the ledger expires within 30 days"
-          next: "Renew it, or its intermediate authority: docs/certificates.md"
+          next: "Renew it, or its intermediate authority: docs/operator/certificates.md"

@@ -50,7 +50,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The ledger keeps accounts from which the platform behind {{ $labels.instance }} pays, so money can be spent twice"
-          next: "Let the province's book hold its accounts: docs/go-live.md"
+          next: "Let the province's book hold its accounts: docs/province/go-live.md"
       - alert: GongjiGatewayAidLost
         expr: increase(gongji_gateway_incidents_total{incident=~"aid_lost|cancellation_waits|claim_waits|outcome_unknown|stale_donor_check"}[5m]) > 10
         for: 5m
@@ -106,4 +106,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The certificate with which {{ $labels.instance }} calls the ledger expires within 30 days"
-          next: "Renew it, or its intermediate authority: docs/certificates.md"
+          next: "Renew it, or its intermediate authority: docs/operator/certificates.md"

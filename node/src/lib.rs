@@ -25,7 +25,7 @@
 //! * [`listener`] accepts connections, checks certificates and limits what each client may use.
 //! * [`propose`] makes log entries under admission control, and [`read`] makes queries linearizable.
 //! * `pipeline` limits the entries and the requests for a read index that are in flight.
-//! * [`raft`] is the consensus. `docs/consensus.md` explains it.
+//! * [`raft`] is the consensus. `docs/internals/consensus.md` explains it.
 //! * [`trust`] has certificates and rights, and [`health`] the node's records about itself.
 //!
 //! The crates [`state`], [`wire`] and [`host`] lie below all of them.

@@ -17,7 +17,7 @@
     - name: Refuse to found a cluster where there was one
       ansible.builtin.assert:
         that: not founds or (earlier.matched == 0 and 'has_any_cluster' not in all_findings)
-        fail_msg: There are data or backups of a cluster, so no other is founded. Restore it as docs/restore.md says, or set gongji_join.
+        fail_msg: There are data or backups of a cluster, so no other is founded. Restore it as docs/operator/restore.md says, or set gongji_join.
         quiet: true
 
     - name: Refuse to found a cluster where others may have one

@@ -1,4 +1,4 @@
-# The inventory of a province. Copy it into a folder of your own, from which its paths count. docs/deploy.md is the manual.
+# The inventory of a province. Copy it into a folder of your own, from which its paths count. docs/operator/deploy.md is the manual.
 # Lines with # show defaults or examples. Only `nodes` is required. One host may be in several groups, but none with a node or with
 # backups gets the pseudonymisation key.
 all:
@@ -79,7 +79,7 @@ desks:
       office = "32"
       role = "approver"
 
-# One host, which loads the exports that are put into /var/lib/gongji-load. docs/load.md says how to deliver them.
+# One host, which loads the exports that are put into /var/lib/gongji-load. docs/province/load.md says how to deliver them.
 loaders:
   hosts: { host2: {} }
   vars:

@@ -201,8 +201,8 @@ def has_fields(answer: object, shown: object) -> bool:
 
 def check_page() -> None:
     """The guide's requests get the answers that it shows."""
-    blocks = examples("docs/platform.md")
-    assert blocks == examples("docs/zh/platform.md"), "the Chinese page has other examples"
+    blocks = examples("docs/province/platform.md")
+    assert blocks == examples("docs/zh/province/platform.md"), "the Chinese page has other examples"
     rehearsal = Rehearsal("classes")
     shown = [json.loads(block) for block in blocks if block.startswith("{")]
     said = shell("".join(block for block in blocks if not block.startswith("{")), **rehearsal.exported)

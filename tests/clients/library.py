@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Builds the Java library with Debian's Maven and libraries, and uses its jar with five real nodes.
-It also runs the examples of docs/java.md, which docs/zh/java.md must have, too.
+It also runs the examples of docs/developer/java.md, which docs/zh/developer/java.md must have, too.
 
     tests/clients/library.py [--built]
 
@@ -193,7 +193,7 @@ def today() -> str:
     return str(datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=8))).date())
 
 
-def examples(page: str = "docs/java.md") -> list[str]:
+def examples(page: str = "docs/developer/java.md") -> list[str]:
     return re.findall(r"^```\w*\n(.*?)^```", (ROOT / page).read_text("utf-8"), re.DOTALL | re.MULTILINE)
 
 
@@ -253,9 +253,9 @@ def java_to_use() -> str:
 
 def check_pages() -> None:
     """Both pages have the same examples, so one run tests both. They name this version."""
-    assert examples() == examples("docs/zh/java.md"), "the Chinese page has other examples"
+    assert examples() == examples("docs/zh/developer/java.md"), "the Chinese page has other examples"
     assert example("class Pay ") == (LIBRARY / "examples/Pay.java").read_text(), "the pages have another Pay.java"
-    for page in ("docs/java.md", "docs/zh/java.md"):
+    for page in ("docs/developer/java.md", "docs/zh/developer/java.md"):
         text = (ROOT / page).read_text("utf-8")
         assert set(re.findall(r"(?:gongji-client-|<version>)(\d+\.\d+\.\d+)", text)) == {VERSION}, page
     assert JAR.exists(), f"client/java/pom.xml must have the version {VERSION}"

@@ -50,7 +50,7 @@ wait_for() { # command...: waits until it succeeds, for two minutes at most
   done
 }
 in_manual() { # beginning: prints the command that begins so
-  grep --max-count=1 -- "^$1" <(sed -z 's/\\\n//g; s/\n  */\n/g' "$source/docs/deploy.md") || fail "the manual has no command: $1"
+  grep --max-count=1 -- "^$1" <(sed -z 's/\\\n//g; s/\n  */\n/g' "$source/docs/operator/deploy.md") || fail "the manual has no command: $1"
 }
 at() ( # office, command: runs it in the folder of that office, with its SSH key
   cd "$1"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs programs with clients that are generated from a node's /openapi.json: tests/published/run.py [PROGRAM...]
 
-Those for the app go through docs/app.md, with the nodes of that page. GONGJI_TEST_BIN names the program; without it, cargo
+Those for the app go through docs/developer/app.md, with the nodes of that page. GONGJI_TEST_BIN names the program; without it, cargo
 builds it. The exit code is 77 if a program was skipped, because its tools cannot be installed here.
 """
 
@@ -264,7 +264,7 @@ def free_ports(count: int) -> int:
 
 @contextlib.contextmanager
 def app_ledger(folder: Path) -> Iterator[None]:
-    """The nodes of docs/app.md, and the app's certificate. `ledger` takes the variables back."""
+    """The nodes of docs/developer/app.md, and the app's certificate. `ledger` takes the variables back."""
     port = free_ports(30)
     os.environ.update(
         PATH=f"{ROOT}/scripts:{os.environ['PATH']}",

@@ -1,5 +1,5 @@
-//! Runs the commands of the pages on backups and restores, and of the procedures in `docs/operation.md`, word
-//! for word. They must lose no acknowledged payment.
+//! Runs the commands of the pages on backups and restores, and of the procedures in
+//! `docs/operator/operation.md`, word for word. They must lose no acknowledged payment.
 
 mod panic;
 mod runbook;
@@ -15,12 +15,12 @@ use tests::harness::{run, wait_for};
 use tests::program::{self, CommandOutput};
 
 const PAGE: &str = concat!(
-    include_str!("../../docs/backup.md"),
-    include_str!("../../docs/replace-node.md"),
-    include_str!("../../docs/restore.md"),
-    include_str!("../../docs/catch-up.md"),
-    include_str!("../../docs/operation.md"),
-    include_str!("../../docs/certificates.md")
+    include_str!("../../docs/operator/backup.md"),
+    include_str!("../../docs/operator/replace-node.md"),
+    include_str!("../../docs/operator/restore.md"),
+    include_str!("../../docs/province/catch-up.md"),
+    include_str!("../../docs/operator/operation.md"),
+    include_str!("../../docs/operator/certificates.md")
 );
 const NEW_CLUSTER: &str = "Start the new cluster";
 const REJOIN: &str = "Join the restored cluster";

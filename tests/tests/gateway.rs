@@ -148,7 +148,8 @@ fn messages_of_five_provinces_are_answered() {
     });
 }
 
-/// The commands of `docs/gateway-sandbox.md` do what the page says. The Chinese page has the same ones.
+/// The commands of `docs/alternatives/gateway-sandbox.md` do what the page says. The Chinese page has the
+/// same ones.
 #[test]
 #[ignore = "needs curl"]
 fn the_page_can_be_followed() {
@@ -157,9 +158,9 @@ fn the_page_can_be_followed() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
         tokio::spawn(sandbox(&client).serve(listener, std::future::pending()));
-        let script = page_commands("gateway-sandbox");
+        let script = page_commands("alternatives/gateway-sandbox");
         let folder = tempfile::tempdir().expect("a folder");
-        assert_eq!(script, page_commands("zh/gateway-sandbox"));
+        assert_eq!(script, page_commands("zh/alternatives/gateway-sandbox"));
         let mut command = server::command("timeout");
         command.args(["60", "sh", "-eu", "-c", &script]).current_dir(folder.path());
         command.env("GATEWAY", format!("http://{address}"));

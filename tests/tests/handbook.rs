@@ -8,7 +8,8 @@ use tests::harness::run;
 use tests::program::{self, page_commands};
 
 /// The pages in the order in which they are read.
-const PAGES: &[&str] = &["README", "operator", "developer", "finance", "auditor"];
+const PAGES: &[&str] =
+    &["README", "operator/operator", "developer/developer", "staff/finance", "auditor/auditor"];
 /// Stops the nodes at the end, even if a command fails.
 const PRELUDE: &str = "trap \"$PWD/scripts/cluster.sh clean\" EXIT; trap 'exit 1' TERM\n";
 
@@ -45,13 +46,13 @@ fn follow_the_app(page: &'static str, seed_offset: u64) {
 #[test]
 #[ignore = "needs curl and jq"]
 fn the_page_of_the_app_can_be_followed() {
-    follow_the_app("app", 100);
+    follow_the_app("developer/app", 100);
 }
 
 #[test]
 #[ignore = "needs curl and jq"]
 fn the_chinese_page_of_the_app_can_be_followed() {
-    follow_the_app("zh/app", 300);
+    follow_the_app("zh/developer/app", 300);
 }
 
 #[test]
@@ -59,7 +60,7 @@ fn the_examples_of_corrections_can_be_followed() {
     run(async |seed| {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
         let trial_cluster = page_commands("zh/README");
-        let examples = page_commands("corrections");
+        let examples = page_commands("staff/corrections");
         let script =
             format!("{PRELUDE}{trial_cluster}gongji scheme areas | gongji submit >/dev/null\n{examples}");
         let folder = tempfile::tempdir().expect("a folder");
@@ -81,7 +82,7 @@ fn the_examples_of_corrections_can_be_followed() {
 fn the_page_on_sending_transactions_can_be_followed() {
     run(async |seed| {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
-        let script = format!("{PRELUDE}{}", page_commands("submit"));
+        let script = format!("{PRELUDE}{}", page_commands("developer/submit"));
         let folder = tempfile::tempdir().expect("a folder");
         let mut command = server::command("timeout");
         command.args(["100", "sh", "-eux", "-c", &script]).current_dir(root).env("TMPDIR", folder.path());
@@ -102,8 +103,10 @@ fn the_chinese_drill_pays_with_aid_closes_a_month_and_restores_everything() {
     let program = program::gongji();
     let path = std::env::var("PATH").unwrap_or_default();
     let path = format!("{}:{path}", program.parent().expect("the program lies in a folder").display());
-    let script =
-        format!("trap 'kill $PIDS 2>/dev/null || :' EXIT; trap 'exit 1' TERM\n{}", page_commands("zh/drill"));
+    let script = format!(
+        "trap 'kill $PIDS 2>/dev/null || :' EXIT; trap 'exit 1' TERM\n{}",
+        page_commands("zh/operator/drill")
+    );
     let mut command = server::command("timeout");
     command.args(["300", "sh", "-eux", "-c", &script]).env("PATH", path).env("TMPDIR", folder.path());
     // No other test uses these addresses.

@@ -124,7 +124,7 @@ impl Site {
     fn certify(&self, node: u64) -> String {
         let machine = node / 1_000_000;
         self.install(machine);
-        let steps = blocks("install", "取得证书并启动", "sh");
+        let steps = blocks("operator/install", "取得证书并启动", "sh");
         let step = |number: usize| steps[number].replace("32000001", &node.to_string());
         self.sh(machine, &step(1));
         self.carry(machine, "etc/gongji/certs/node.csr", OFFICE);
@@ -140,7 +140,7 @@ impl Site {
         self.install(machine);
         let adapt = |block: &str| block.replace("32", &machine.to_string()).replace("systemctl disable", ":");
         let [settings, steps] =
-            ["toml", "sh"].map(|language| blocks("replace-node", "为节点换用新编号", language));
+            ["toml", "sh"].map(|language| blocks("operator/replace-node", "为节点换用新编号", language));
         let file = self.root(machine).join("etc/gongji/node.toml");
         fs::write(file, self.localise(machine, &adapt(&settings[0]))).expect("the settings");
         self.sh(machine, &adapt(&steps[0]));
@@ -167,17 +167,17 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
     run(async |_| {
         let mut site = Site { nodes: BTreeMap::new(), folder: tempfile::tempdir().expect("a folder") };
         site.install(OFFICE);
-        site.sh(OFFICE, &blocks("install", "取得证书并启动", "sh")[0]);
+        site.sh(OFFICE, &blocks("operator/install", "取得证书并启动", "sh")[0]);
         for province in [11, 32, 41, 65] {
             let remaining_steps = site.certify(province * 1_000_000 + 1);
-            let settings = &blocks("install", "配置示例", "toml")[0];
+            let settings = &blocks("operator/install", "配置示例", "toml")[0];
             let settings = settings.replace("province = 32", &format!("province = {province}"));
             let file = site.root(province).join("etc/gongji/node.toml");
             fs::write(file, site.localise(province, &settings)).expect("the settings");
             site.follow(province, &remaining_steps).await;
         }
 
-        let forming = blocks("cluster", "组建集群", "sh");
+        let forming = blocks("operator/cluster", "组建集群", "sh");
         site.carry(OFFICE, "ca/ca.crt", OFFICE);
         for name in ["operator", "national", "province/32", "province/41", "platform"] {
             let file = name.replace('/', "-");
@@ -190,10 +190,10 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
         site.sh(OFFICE, &forming[1]);
 
         // The payment comes after the backup, so that the restore needs the archived log, too.
-        let backing_up = blocks("backup", "日常备份", "sh").concat();
+        let backing_up = blocks("operator/backup", "日常备份", "sh").concat();
         site.sh(OFFICE, &backing_up);
-        let paying =
-            ["准备数据", "用亲属的共济额度结算"].map(|part| blocks("developer", part, "sh").concat());
+        let paying = ["准备数据", "用亲属的共济额度结算"]
+            .map(|part| blocks("developer/developer", part, "sh").concat());
         site.sh(OFFICE, &paying.concat());
         let paid = site.payment().await;
         assert_eq!(paid["legs"][0]["amount"], "120.00", "{paid}");
@@ -206,12 +206,12 @@ fn a_cluster_is_formed_and_restored_from_the_chinese_pages() {
             fs::remove_dir_all(site.root(machine).join("var/lib/gongji/1")).expect("the disk is lost");
         }
         site.sh(OFFICE, "cp -a /srv/backup ../11/srv");
-        site.follow(11, &blocks("restore", "全部丢失", "sh")[0]).await;
-        let starting = blocks("restore", "启动新集群", "sh");
+        site.follow(11, &blocks("operator/restore", "全部丢失", "sh")[0]).await;
+        let starting = blocks("operator/restore", "启动新集群", "sh");
         site.follow(11, &starting[0]).await;
         assert_eq!(site.payment().await, paid);
         for machine in [32, 41] {
-            site.follow(machine, &blocks("catch-up", "加入恢复后的集群", "sh")[0]).await;
+            site.follow(machine, &blocks("province/catch-up", "加入恢复后的集群", "sh")[0]).await;
         }
         for block in &starting[1..] {
             site.follow(OFFICE, block).await;

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 /// Connects a province's own book of personal accounts with the ledger
 #[derive(Debug, Parser)]
 #[command(name = "gongji-bridge", version, max_term_width = program::help::MAX_WIDTH)]
-#[command(after_help = tr!("The manual is docs/bridge.md."))]
+#[command(after_help = tr!("The manual is docs/province/bridge.md."))]
 pub struct Arguments {
     /// The settings file (TOML)
     #[arg(long, global = true, value_name = "FILE", env = "GONGJI_BRIDGE_CONFIG")]

@@ -109,7 +109,7 @@ pub fn ledger_error(error: Error) -> BridgeError {
     match &error {
         Error::Compacted { .. } | Error::Rejected { code: Code::OutOfRange, .. } => {
             with_exit(Exit::WrongState).next(text!(
-                "add a node that has the cursor's index to ledger.nodes, or see \"Recover\" in docs/bridge-procedures.md"
+                "add a node that has the cursor's index to ledger.nodes, or see \"Recover\" in docs/alternatives/bridge-procedures.md"
             ))
         }
         Error::Rejected { code: Code::PermissionDenied | Code::Unauthenticated, .. }

@@ -1,5 +1,5 @@
-//! The bridge between the ledger and a province's own book of personal accounts. `docs/bridge.md` is its
-//! manual.
+//! The bridge between the ledger and a province's own book of personal accounts. `docs/province/bridge.md` is
+//! its manual.
 //!
 //! The bridge keeps one promise (rule `outside-changeover`): the ledger never holds more of a person's money
 //! than the book has frozen. So it freezes first and funds second, and it debits first and unfreezes second.

@@ -76,7 +76,7 @@ impl MonitorSettings {
 
 /// The error for a file that the settings name.
 pub fn invalid_setting(what: Text) -> BridgeError {
-    BridgeError::new(Exit::Usage, what).next(text!("docs/bridge.md explains each setting"))
+    BridgeError::new(Exit::Usage, what).next(text!("docs/province/bridge.md explains each setting"))
 }
 
 /// Reads a file that the settings name.
@@ -144,7 +144,7 @@ impl Settings {
         } else {
             return Ok(());
         };
-        Err(error.next(tr!("docs/bridge.md explains each setting")))
+        Err(error.next(tr!("docs/province/bridge.md explains each setting")))
     }
 
     /// The filter of `log.level`, which [`Settings::read`] has checked, for the bridge's own crates. Errors

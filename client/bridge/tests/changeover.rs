@@ -110,7 +110,7 @@ impl Story<'_> {
         until("a good health check", async || bridge.get("/readyz").await.contains("200 OK")).await;
         let metrics = bridge.get("/metrics").await;
         for document in [
-            include_str!("../../../docs/bridge-watch.md"),
+            include_str!("../../../docs/province/bridge-watch.md"),
             include_str!("../../../docs/monitoring/bridge-alerts.yml"),
         ] {
             let words = document.split([' ', '`', '(', '[', '{', '\n']);

@@ -1,4 +1,4 @@
-//! The benchmark of a book by HTTP. `docs/benchmarks.md` has its command.
+//! The benchmark of a book by HTTP. `docs/reference/benchmarks.md` has its command.
 
 use crate::memory_book::MemoryProvince;
 use crate::nation::{Everybody, Nation};

@@ -151,8 +151,11 @@ fn the_example_and_the_page_have_every_setting() {
     let example = tempfile::NamedTempFile::new().expect("a file");
     fs::write(&example, EXAMPLE).expect("written");
     let settings = format!("{:#?}", Settings::read(example.path()).expect("the example is right"));
-    let pages = [include_str!("../../../docs/bridge.md"), include_str!("../../../docs/bridge-procedures.md")]
-        .concat();
+    let pages = [
+        include_str!("../../../docs/province/bridge.md"),
+        include_str!("../../../docs/alternatives/bridge-procedures.md"),
+    ]
+    .concat();
     for (name, _) in settings.lines().filter_map(|line| line.trim().split_once(": ")) {
         // The example for a book by HTTP has the table `book`.
         let is_section = name == "book" || EXAMPLE.contains(&format!("[{name}]"));

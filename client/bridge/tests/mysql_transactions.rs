@@ -135,8 +135,11 @@ fn calls_that_a_procedure_has_committed_are_never_repeated() {
         }
 
         // The province follows the page. Only the first call was booked.
-        let steps = sql_of_the_steps(include_str!("../../../docs/bridge-procedures.md"));
-        assert_eq!(steps, sql_of_the_steps(include_str!("../../../docs/zh/bridge-procedures.md")));
+        let steps = sql_of_the_steps(include_str!("../../../docs/alternatives/bridge-procedures.md"));
+        assert_eq!(
+            steps,
+            sql_of_the_steps(include_str!("../../../docs/zh/alternatives/bridge-procedures.md"))
+        );
         let undo = format!(
             "UPDATE book_accounts SET balance = balance + {PAYMENT}, frozen = frozen + {PAYMENT} WHERE person = '{}'",
             backlog.donors[0]

@@ -9,7 +9,7 @@ use bridge::settings::Dialect;
 
 /// The rights in a row of the manual's table, as a list for `GRANT`.
 fn documented_rights(purpose: &str) -> String {
-    let page = include_str!("../../../docs/bridge-procedures.md");
+    let page = include_str!("../../../docs/alternatives/bridge-procedures.md");
     let row = page.lines().find_map(|line| line.strip_prefix(&format!("| {purpose} |"))).expect("a row");
     let quoted = row.split('`').skip(1).step_by(2);
     quoted.filter(|word| !word.contains(char::is_lowercase)).collect::<Vec<_>>().join(", ")

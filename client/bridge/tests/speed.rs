@@ -1,4 +1,4 @@
-//! The benchmark. `docs/benchmarks.md` has its command.
+//! The benchmark. `docs/reference/benchmarks.md` has its command.
 
 use crate::nation::{Everybody, application};
 use crate::province::Province;

@@ -1,5 +1,5 @@
-//! Two provinces upgrade their nodes, gateways and bridges as `docs/upgrade.md` says, while their hospitals
-//! work. `scripts/upgrade.sh` builds the programs for this test.
+//! Two provinces upgrade their nodes, gateways and bridges as `docs/operator/upgrade.md` says, while their
+//! hospitals work. `scripts/upgrade.sh` builds the programs for this test.
 //!
 //! [`site`] runs the programs of a province, [`platform`] stands behind its gateways, and [`till`] is its
 //! hospital. [`family`] makes the load, and [`judge`] compares the books at the end.

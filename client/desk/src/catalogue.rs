@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn staff_can_do_at_the_desk_whatever_their_certificates_allow() {
-        let rights = include_str!("../../../docs/rights.md");
+        let rights = include_str!("../../../docs/reference/rights.md");
         let is_of_programs = |name: &str| {
             [
                 "revise_bill",

@@ -18,7 +18,9 @@ fn the_example_of_the_package_shows_the_defaults() {
 #[test]
 fn the_pages_show_the_proxy_that_the_browser_tests_run() {
     let tested = include_str!("../../../tests/console/desk/nginx.conf");
-    for page in [include_str!("../../../docs/desk.md"), include_str!("../../../docs/zh/desk.md")] {
+    for page in
+        [include_str!("../../../docs/operator/desk.md"), include_str!("../../../docs/zh/operator/desk.md")]
+    {
         assert!(page.contains(tested), "copy tests/console/desk/nginx.conf into both pages about the desk");
     }
 }

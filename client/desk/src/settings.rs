@@ -322,5 +322,6 @@ fn roles(written: &toml::Value) -> Option<BTreeSet<Role>> {
 
 /// The error for settings that cannot be used.
 pub fn invalid(what: impl Display) -> CliError {
-    CliError::usage(what.to_string()).next(tr!("docs/desk.md and desk.example.toml explain the settings"))
+    CliError::usage(what.to_string())
+        .next(tr!("docs/operator/desk.md and desk.example.toml explain the settings"))
 }

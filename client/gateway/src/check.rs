@@ -53,8 +53,9 @@ impl Gateway {
             Handshake::Fails(why) => {
                 let error =
                     CliError::new(Exit::Differs, tr!("TLS with the platform fails")).because(translate(&why));
-                return Err(error
-                    .next(tr!("the CA file is upstream_ca_file; see \"TLS\" in docs/gateway-operation.md")));
+                return Err(error.next(tr!(
+                    "the CA file is upstream_ca_file; see \"TLS\" in docs/alternatives/gateway-operation.md"
+                )));
             }
         }
         Ok(warnings)
@@ -101,7 +102,7 @@ impl Gateway {
                     province
                 );
                 return Err(CliError::new(Exit::Differs, what)
-                    .next(tr!("let the province's book hold its accounts; see docs/go-live.md")));
+                    .next(tr!("let the province's book hold its accounts; see docs/province/go-live.md")));
             }
         }
         Ok(warnings)

@@ -308,7 +308,7 @@ fn is_this_machine(host: &str) -> bool {
 
 /// The error for settings that cannot be used.
 pub(crate) fn invalid(what: String) -> CliError {
-    CliError::usage(what).next(tr!("docs/gateway-operation.md explains each setting"))
+    CliError::usage(what).next(tr!("docs/alternatives/gateway-operation.md explains each setting"))
 }
 
 fn read_file(path: &Path) -> Result<String, CliError> {
@@ -330,7 +330,7 @@ mod tests {
 
     #[test]
     fn the_example_on_the_page_is_right() {
-        let page = include_str!("../../../docs/gateway-operation.md");
+        let page = include_str!("../../../docs/alternatives/gateway-operation.md");
         let example = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next());
         let settings = Settings::parse(example.expect("an example")).expect("settings");
         assert!(settings.upstream.is_some() && settings.institution.len() == 1);

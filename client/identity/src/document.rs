@@ -1,5 +1,6 @@
 //! The parser of identity documents, for all commands and the gateway. The Java library has the same rules,
-//! and `tests/vectors/documents.tsv` holds both to the same answers. `docs/persons.md` describes them.
+//! and `tests/vectors/documents.tsv` holds both to the same answers. `docs/province/persons.md` describes
+//! them.
 
 use program::text::is_blank;
 use program::tr;

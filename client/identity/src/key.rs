@@ -24,7 +24,7 @@ impl PersonKey {
     }
 
     /// The id of a person in the ledger: HMAC-SM3 over the type of the identity document, a zero byte and the
-    /// number, as a UUID of version 8. `docs/persons.md` has the definition.
+    /// number, as a UUID of version 8. `docs/province/persons.md` has the definition.
     pub fn id(&self, document: &IdentityDocument) -> Uuid {
         self.hash(document.kind(), document.number())
     }

@@ -1,7 +1,7 @@
 //! What each area has to pay its institutions for a month, and the premiums that it has collected.
 //!
-//! [`MonthTotals`] has the month's movements, and [`Standing`] what has happened since. [`Payees`] joins them.
-//! The sheet, the desk's page and a payment run all take their amounts from it.
+//! [`MonthTotals`] has the month's movements, and [`Standing`] what has happened since. [`Payees`] joins
+//! them. The sheet, the desk's page and a payment run all take their amounts from it.
 
 pub mod run;
 mod sheet;
@@ -89,8 +89,8 @@ impl Payees {
         self.rows.iter().filter_map(|row| row.balance).fold(Balance::default(), add)
     }
 
-    /// The rows of the next payment run: the institutions that have something to get, and those whose accounts
-    /// lack the month.
+    /// The rows of the next payment run: the institutions that have something to get, and those whose
+    /// accounts lack the month.
     pub fn orders(&self) -> Vec<v1::OrderDisbursement> {
         let mut payees: BTreeMap<Area, u32> = BTreeMap::new();
         for row in self.institutions().filter(|row| row.total.rows > 0) {

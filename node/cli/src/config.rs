@@ -209,7 +209,7 @@ impl Config {
         let next = if allowed / 2 >= memory::OVERHEAD_BYTES {
             tr!("remove the setting: the node then takes half of that")
         } else {
-            tr!("give the node more memory: see docs/hardware.md")
+            tr!("give the node more memory: see docs/operator/hardware.md")
         };
         Err(self.invalid_value_error("state.memory", what).next(next))
     }

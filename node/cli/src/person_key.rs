@@ -60,7 +60,7 @@ pub fn read_key(path: &Path) -> Result<PersonKey, CliError> {
     let file = read_private(path)?;
     if file.is_short {
         show::warning(tr!(
-            "{}; the national agency should change it: docs/persons.md",
+            "{}; the national agency should change it: docs/province/persons.md",
             short_key_message(path)
         ));
     }

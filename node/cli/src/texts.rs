@@ -297,9 +297,11 @@ fn one_thing_has_one_word() {
     let handbook = read(Path::new("docs/zh/README.md"));
     let (_, list) = handbook.split_once("## 用语").expect("the list of terms");
     let mut texts = vec![read(Path::new("README.zh.md"))];
-    let folders = "docs docs/zh proto/gongji/v1 client/web client/web/desk node/src/console \
+    let others = "docs docs/zh proto/gongji/v1 client/web client/web/desk node/src/console \
         node/cli/src/demo/page client/program/src/i18n";
-    for folder in folders.split(' ') {
+    let readers = "alternatives auditor developer operator province reference rules staff".split(' ');
+    let manual = readers.flat_map(|reader| [format!("docs/{reader}"), format!("docs/zh/{reader}")]);
+    for folder in others.split(' ').map(String::from).chain(manual) {
         let files =
             fs::read_dir(root.join(folder)).expect("a folder").map(|file| file.expect("a file").path());
         // `target.js` is exempt, because the search must accept synonyms.

@@ -228,7 +228,7 @@ impl Fault {
                 address.rsplit(':').next().unwrap_or(address)
             ),
             Fault::Panicked { index, .. } => text!(
-                "start a version without this bug; if there is none: gongji recover --before-entry {index} (see docs/restore.md)",
+                "start a version without this bug; if there is none: gongji recover --before-entry {index} (see docs/operator/restore.md)",
                 index
             ),
             Fault::Stopped { .. } => {

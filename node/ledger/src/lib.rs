@@ -39,7 +39,7 @@
 //!
 //! Read [`rules`] for the requests and [`decision`] for the answers, then a rule such as [`rules::SetQuota`].
 //! [`state`] has the records and [`query`] has the queries on them. [`level`] says which rules came with
-//! which rule level. `docs/rules.md` states all rules by topic. Comments and test scripts cite their ids.
+//! which rule level. `docs/rules/` states all rules by topic. Comments and test scripts cite their ids.
 #![no_std]
 #![deny(missing_docs)]
 

@@ -22,7 +22,7 @@
 //! ```
 //!
 //! A rule first checks everything, in the order of [`Refusal`]. Then it writes, and never refuses after that.
-//! `docs/rules.md` lists the rules by topic. The comments here cite their ids, such as rule `refund-order`.
+//! `docs/rules/` lists the rules by topic. The comments here cite their ids, such as rule `refund-order`.
 //!
 //! Read `activate_wallet` first, then `settle` and `pay`.
 //!

@@ -1,6 +1,6 @@
 //! Runs all files of `tests/scripts`, and compares their output.
 //!
-//! A script begins with a comment. Its first line cites the rules of `docs/rules.md` that the script
+//! A script begins with a comment. Its first line cites the rules of `docs/rules/README.md` that the script
 //! tests, and says in a sentence what it shows. Then come blocks: commands, `---`, and
 //! their output, up to an empty line. `stage/mod.rs` describes the commands.
 //!

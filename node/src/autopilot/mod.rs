@@ -1,7 +1,7 @@
 //! The autopilot: replaces voters that stay absent, and returns the lead to preferred nodes.
 //!
 //! Only the leader acts, and only while an operator has turned it on. Nothing in this folder reads a clock or
-//! calls another node: `tasks::autopilot` does that. `docs/consensus.md` explains the design.
+//! calls another node: `tasks::autopilot` does that. `docs/internals/consensus.md` explains the design.
 //!
 //! * `settings` has the operator's settings, which are stored in the membership.
 //! * `history` turns samples of the members into the times for which they have been absent or sound.

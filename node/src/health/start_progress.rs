@@ -70,14 +70,14 @@ impl Phase {
                 text!("it repairs its log, entries missing: {missing}", missing)
             }
             Phase::AwaitingVoters(voters) if voters.is_empty() => {
-                "it knows no other voter that could repair its log: see docs/restore.md".into()
+                "it knows no other voter that could repair its log: see docs/operator/restore.md".into()
             }
             Phase::AwaitingVoters(voters) => {
                 let voters = voters.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
                 text!("its log is damaged, and it waits for a leader or for these voters: {voters}", voters)
             }
             Phase::EntriesLost { upto } => text!(
-                "no voter can read all entries up to {upto}, which may be committed: keep all directories, and see docs/restore.md",
+                "no voter can read all entries up to {upto}, which may be committed: keep all directories, and see docs/operator/restore.md",
                 upto
             ),
             Phase::FetchingSnapshot => "it waits for the snapshot of another node, or receives it".into(),

@@ -41,7 +41,7 @@
 //!
 //! * [`state::backup`] has the format of the files.
 //! * `node/src/service/backup.rs` sends backups and log entries from a running node.
-//! * `docs/restore.md` has the commands.
+//! * `docs/operator/restore.md` has the commands.
 
 mod recover;
 mod restores;

@@ -9,7 +9,7 @@
 //! 4. The most advanced log that the voters can assemble, once all have answered. It must reach every entry
 //!    that any of them is known to have synced. `memberships` decides who counts as a voter.
 //!
-//! "Repair" in `docs/consensus.md` explains why this is safe. `peers` makes the calls.
+//! "Repair" in `docs/internals/consensus.md` explains why this is safe. `peers` makes the calls.
 
 mod peers;
 

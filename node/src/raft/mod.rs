@@ -17,7 +17,8 @@
 //! leader always has all committed entries. Nodes that keep the ledger but do not vote are *learners*.
 //!
 //! The library openraft implements the protocol. It decides what to send and to store, and this
-//! folder does it. No other part of the node knows openraft. `docs/consensus.md` explains the design.
+//! folder does it. No other part of the node knows openraft. `docs/internals/consensus.md` explains the
+//! design.
 //!
 //! | module | job |
 //! |---|---|

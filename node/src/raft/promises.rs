@@ -12,7 +12,7 @@
 //! towards a quorum without sending a message.
 //!
 //! A node forgets the promises that it has received when it stops, except the promise of a cluster's sole
-//! voter. `docs/replace-node.md` explains the consequences for operators.
+//! voter. `docs/operator/replace-node.md` explains the consequences for operators.
 
 use super::types::{NodeId, VoteBytes};
 use parking_lot::Mutex;

@@ -126,7 +126,7 @@ impl Storage {
 /// The fault of a node that no peer can repair.
 fn unrepairable_fault(damage: Fault) -> Fault {
     let Fault::Corrupt { place, what, .. } = damage else { return damage };
-    let hint = "replace this node by one with a new id; if it is the only one: gongji recover or gongji restore (see docs/restore.md)";
+    let hint = "replace this node by one with a new id; if it is the only one: gongji recover or gongji restore (see docs/operator/restore.md)";
     Fault::corrupt(place, what, hint)
 }
 

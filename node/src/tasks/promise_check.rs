@@ -136,7 +136,7 @@ impl PromiseCheck {
         let path = self.data_dir.with(|dir| dir.path.clone()).unwrap_or_default();
         let status = self.consensus.status();
         let replacement = if status.voters.iter().eq([&status.node]) {
-            "no other node votes, so stop all nodes, and run gongji recover with their data directories (see docs/restore.md)".into()
+            "no other node votes, so stop all nodes, and run gongji recover with their data directories (see docs/operator/restore.md)".into()
         } else {
             replacement_hint(status.node)
         };

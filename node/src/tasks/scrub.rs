@@ -2,7 +2,7 @@
 //! bytes.
 //!
 //! Suspect files, in which a reader has met damage, are scrubbed at once. Failed repairs are retried with a
-//! backoff. `docs/storage.md` has a table of what is done for each kind of file.
+//! backoff. `docs/internals/storage.md` has a table of what is done for each kind of file.
 
 use crate::health::fitness;
 use crate::health::scrub_status::{ScrubStatus, ScrubTarget};

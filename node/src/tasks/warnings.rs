@@ -115,7 +115,7 @@ impl Warnings {
     }
 
     fn forced_dry_run_warning(&self) -> Option<Text> {
-        let text = "a bug in this version has stopped the ledger once, so each transaction gets a dry run first: upgrade (see docs/restore.md)";
+        let text = "a bug in this version has stopped the ledger once, so each transaction gets a dry run first: upgrade (see docs/operator/restore.md)";
         self.proposer.screening().map(|_| text.into())
     }
 
@@ -144,7 +144,7 @@ impl Warnings {
         }
         for (node, index) in self.overruled_peers.lock().iter() {
             warnings.push(text!(
-                "ACKNOWLEDGED PAYMENTS MAY BE LOST: node {node} has applied another entry {index} than the cluster: keep its directory, and see docs/replace-node.md",
+                "ACKNOWLEDGED PAYMENTS MAY BE LOST: node {node} has applied another entry {index} than the cluster: keep its directory, and see docs/operator/replace-node.md",
                 node,
                 index
             ));

@@ -105,7 +105,8 @@ impl Certificate {
             authorities.filter_map(|(_, authority)| authority.validity().time_to_expiration()).min()?;
         let days = left.whole_days();
         (left < EXPIRY_WARNING_PERIOD && own_end >= EXPIRY_WARNING_PERIOD).then(|| {
-            format!("an authority is valid for {days} more days: replace it (docs/certificates.md)").into()
+            format!("an authority is valid for {days} more days: replace it (docs/operator/certificates.md)")
+                .into()
         })
     }
 }

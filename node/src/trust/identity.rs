@@ -3,7 +3,7 @@
 //!
 //! An identity comes from a certificate, which names its holder. `access` has the roles that may call each
 //! method. Further checks follow later: for whom a client may send transactions (`Identity::may_send`), and
-//! which records it may read (`service::authorization`). `docs/rights.md` shows the result.
+//! which records it may read (`service::authorization`). `docs/reference/rights.md` shows the result.
 
 use super::access::{Access, Role};
 use client::trust::Name::{Agency, Auditor, Institution, National, Operator, Platform, Province};

@@ -16,7 +16,7 @@
 //! it. Any other damage is a fault with a hint for the operator. The first fault poisons the state, so a node
 //! never serves a wrong record.
 //!
-//! `docs/storage.md` explains the design.
+//! `docs/internals/storage.md` explains the design.
 //!
 //! # Map
 //!

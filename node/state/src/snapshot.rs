@@ -42,8 +42,7 @@ const LIST_FILE: &str = "LIST";
 /// The cluster id of a node that has not joined a cluster yet.
 const UNKNOWN_CLUSTER: [u8; 16] = [0; 16];
 /// The hint for the operator if a snapshot is damaged. The current state may share the damaged file.
-pub const DAMAGED_SNAPSHOT_HINT: &str =
-    "other running nodes can mend this; without them: gongji recover or gongji restore (see docs/restore.md)";
+pub const DAMAGED_SNAPSHOT_HINT: &str = "other running nodes can mend this; without them: gongji recover or gongji restore (see docs/operator/restore.md)";
 
 /// A snapshot on this node.
 #[derive(Clone, Debug)]

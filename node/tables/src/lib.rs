@@ -22,7 +22,7 @@
 //! ```
 //!
 //! The crate knows no rule and no record of the ledger. It is `no_std`, and reaches a disk only through a
-//! [`Storage`] that its user provides. `docs/storage.md` describes the design.
+//! [`Storage`] that its user provides. `docs/internals/storage.md` describes the design.
 #![no_std]
 #![deny(missing_docs)]
 

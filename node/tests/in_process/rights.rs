@@ -1,5 +1,5 @@
-//! The tables of `docs/rights.md`. They are found by sending every transaction type and every method to a
-//! node, with every kind of certificate. `UPDATE_GOLDENFILES=1` writes them.
+//! The tables of `docs/reference/rights.md`. They are found by sending every transaction type and every
+//! method to a node, with every kind of certificate. `UPDATE_GOLDENFILES=1` writes them.
 
 use crate::fuzz::{all_methods, call_method};
 use crate::nation::{HOSPITAL, Nation, PERSON};
@@ -55,13 +55,13 @@ struct Page {
 
 const PAGES: [Page; 2] = [
     Page {
-        path: "docs/rights.md",
+        path: "docs/reference/rights.md",
         transaction_types: "## Transactions\n\n| transactions | may be sent by |",
         methods: "## Methods\n\n| methods | may be called by |",
         comma: ", ",
     },
     Page {
-        path: "docs/zh/rights.md",
+        path: "docs/zh/reference/rights.md",
         transaction_types: "## 交易\n\n| 交易 | 可以提交的名称 |",
         methods: "## 方法\n\n| 方法 | 可以调用的名称 |",
         comma: "、",
@@ -151,7 +151,8 @@ fn attempts(example: &Value, rule_book: &str) -> Vec<pb::Transaction> {
     let is_transaction_type =
         |cell: &str| cell.replace(['`', '_'], "").eq_ignore_ascii_case(transaction_type);
     let row = rows.into_iter().find(|cells| cells.first().is_some_and(|first| is_transaction_type(first)));
-    let row = row.unwrap_or_else(|| panic!("docs/rules.md lacks {transaction_type}: run scripts/golden.sh"));
+    let row =
+        row.unwrap_or_else(|| panic!("docs/rules/rights.md lacks {transaction_type}: run scripts/golden.sh"));
     attempts.into_iter().zip(&row[1..]).filter(|(_, cell)| !cell.is_empty()).map(|(sent, _)| sent).collect()
 }
 
@@ -176,7 +177,7 @@ async fn admitted(channel: &Channel, transactions: Vec<pb::Transaction>) -> Vec<
 }
 
 async fn find_transaction_types(channels: &[Channel]) -> Table {
-    let rule_book = read("docs/rules.md");
+    let rule_book = read("docs/rules/rights.md");
     let (_, rule_book) = rule_book.split_once(MARKER).expect("the rule book's table");
     let mut labels = Vec::new();
     let mut transactions = Vec::new();

@@ -17910,7 +17910,7 @@ impl ::prost::Name for SubmitRequest {
         "/gongji.v1.SubmitRequest".into()
     }
 }
-/// The signature of a sender over all transactions of a message. docs/receipts.md describes the signed
+/// The signature of a sender over all transactions of a message. docs/auditor/receipts.md describes the signed
 /// text.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Seal {

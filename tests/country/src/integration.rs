@@ -1,5 +1,5 @@
-//! A platform that calls the ledger itself, by the steps of `docs/platform.md`. Its hospitals pass no
-//! gateway.
+//! A platform that calls the ledger itself, by the steps of `docs/province/platform.md`. Its hospitals pass
+//! no gateway.
 
 use crate::country::Country;
 use crate::deployment::ledger::{Done, Role};

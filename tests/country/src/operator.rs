@@ -1,4 +1,4 @@
-//! Books and bridges fail, and each province's operator does what `docs/bridge-repair.md` says.
+//! Books and bridges fail, and each province's operator does what `docs/province/bridge-repair.md` says.
 
 use crate::applications::read_answers;
 use crate::country::Country;

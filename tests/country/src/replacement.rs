@@ -1,5 +1,5 @@
-//! The node of each province hangs, and is then lost and replaced as `docs/replace-node.md` says. The
-//! province's tills go on, and no bill may miss its aid.
+//! The node of each province hangs, and is then lost and replaced as `docs/operator/replace-node.md` says.
+//! The province's tills go on, and no bill may miss its aid.
 
 use crate::country::Country;
 use crate::deployment::ledger::Role;

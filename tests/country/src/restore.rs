@@ -1,5 +1,5 @@
 //! All nodes are lost, and the backup lacks the last work of the counters and the tills. The provinces do
-//! what `docs/catch-up.md` says, while the tills go on. No settings file changes.
+//! what `docs/province/catch-up.md` says, while the tills go on. No settings file changes.
 
 pub mod desks;
 

@@ -1,4 +1,4 @@
-// Goes through docs/app.md with the client that openapi-generator has generated: App ADDRESS
+// Goes through docs/developer/app.md with the client that openapi-generator has generated: App ADDRESS
 
 import java.net.http.HttpClient;
 import java.util.List;

@@ -1,4 +1,4 @@
-// Goes through docs/app.md with openapi-fetch, and the types that openapi-typescript has generated: node app.mjs ADDRESS
+// Goes through docs/developer/app.md with openapi-fetch, and the types that openapi-typescript has generated: node app.mjs ADDRESS
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';

@@ -1,4 +1,4 @@
-"""Goes through docs/app.md with the package `made`, which openapi-python-client has generated: app.py ADDRESS"""
+"""Goes through docs/developer/app.md with the package `made`, which openapi-python-client has generated: app.py ADDRESS"""
 
 import ssl
 import subprocess

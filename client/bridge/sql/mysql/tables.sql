@@ -1,5 +1,5 @@
 -- The tables of gongji-bridge, for MariaDB and MySQL. `gongji-bridge init` runs this file, and it may run again.
--- Only the bridge writes to them. Amounts are fen. docs/bridge-procedures.md describes each column.
+-- Only the bridge writes to them. Amounts are fen. docs/alternatives/bridge-procedures.md describes each column.
 DELIMITER //
 
 CREATE TABLE IF NOT EXISTS gongji_cursor (

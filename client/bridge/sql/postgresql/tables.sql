@@ -1,5 +1,5 @@
 -- The tables of gongji-bridge, for PostgreSQL. `gongji-bridge init` runs this file, and it may run again.
--- Only the bridge writes to them. Amounts are fen. docs/bridge-procedures.md describes each column.
+-- Only the bridge writes to them. Amounts are fen. docs/alternatives/bridge-procedures.md describes each column.
 
 CREATE TABLE IF NOT EXISTS gongji_cursor (
   id          bigint PRIMARY KEY CHECK (id = 1),

@@ -48,7 +48,7 @@ pub async fn ensure_adjustments_approved(
         format_signed(taken)
     );
     Err(BridgeError::new(Exit::Differs, what).next(text!(
-        "read docs/bridge-take-over.md; only if no account has had these amounts yet, run it again with --adjust-balances"
+        "read docs/province/bridge-take-over.md; only if no account has had these amounts yet, run it again with --adjust-balances"
     )))
 }
 

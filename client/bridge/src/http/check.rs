@@ -42,7 +42,9 @@ pub async fn check(
             print(tr!("WRONG: {}", translate(fault)));
         }
         let what = text!("the book has {} faults", faults.len());
-        return Err(BridgeError::new(Exit::Differs, what).next(text!("docs/bridge-calls.md has the rules")));
+        return Err(
+            BridgeError::new(Exit::Differs, what).next(text!("docs/province/bridge-calls.md has the rules"))
+        );
     }
 
     check_ledger(settings, &bridge.ledger, &print).await?;

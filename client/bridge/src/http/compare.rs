@@ -204,7 +204,7 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
         (0, 0) if uncovered > 0 => {
             return Ok(tr!(
                 "the books agree, but the book has not frozen the quotas of {uncovered} of {accounts} accounts, so they do not pay\n  \
-                 try: correct each account's balance, area, floor or block, or end the donor's relations: docs/bridge-repair.md",
+                 try: correct each account's balance, area, floor or block, or end the donor's relations: docs/province/bridge-repair.md",
                 uncovered,
                 accounts
             ));
@@ -233,5 +233,5 @@ pub async fn compare(bridge: &Bridge, print: impl Fn(String)) -> Result<String> 
         let error = ledger_keeps_accounts(&bridge.ledger.province);
         return Err(error.context(text!("{differing} of {accounts} accounts differ", differing, accounts)));
     }
-    Err(error.next(text!("docs/bridge-watch.md explains each cause")))
+    Err(error.next(text!("docs/province/bridge-watch.md explains each cause")))
 }

@@ -352,7 +352,7 @@ impl Bridge {
 /// was reverted.
 fn store_is_ahead() -> BridgeError {
     BridgeError::new(Exit::WrongState, text!("the nodes lack log entries that this bridge has booked")).next(
-        text!("correct ledger.nodes; if they are right, tell the national operator, and see AHEAD_OF_LEDGER in docs/bridge-watch.md"),
+        text!("correct ledger.nodes; if they are right, tell the national operator, and see AHEAD_OF_LEDGER in docs/province/bridge-watch.md"),
     )
 }
 

@@ -44,7 +44,7 @@ fn check_none_waiting(progress: &Progress) -> Result<()> {
         (refused, _) => text!("the book has refused calls for {refused} accounts", refused),
     };
     Err(BridgeError::new(Exit::Differs, what).next(text!(
-        "SELECT * FROM gongji_waiting; docs/bridge-procedures.md says what to do, under \"Calls that wait\""
+        "SELECT * FROM gongji_waiting; docs/alternatives/bridge-procedures.md says what to do, under \"Calls that wait\""
     )))
 }
 

@@ -162,8 +162,9 @@ impl Cursor {
             return Ok(());
         }
         let what = text!("the nodes belong to another cluster than the tables do");
-        Err(BridgeError::new(Exit::WrongState, what)
-            .next(text!("correct ledger.nodes, or see \"Recover\" in docs/bridge-procedures.md")))
+        Err(BridgeError::new(Exit::WrongState, what).next(text!(
+            "correct ledger.nodes, or see \"Recover\" in docs/alternatives/bridge-procedures.md"
+        )))
     }
 
     /// Fails unless the bridge can go on with this cluster, maybe after a restore. The cursor must have been
@@ -179,7 +180,7 @@ impl Cursor {
             status.index
         );
         Err(BridgeError::new(Exit::WrongState, what)
-            .next(text!("see \"Recover\" in docs/bridge-procedures.md")))
+            .next(text!("see \"Recover\" in docs/alternatives/bridge-procedures.md")))
     }
 }
 
@@ -211,6 +212,6 @@ pub fn partly_booked() -> BridgeError {
         text!("a procedure has ended the transaction with a commit, so a part of its calls is booked"),
     )
     .next(text!(
-        "remove COMMIT and DDL from the procedures, then see \"A procedure has committed\" in docs/bridge-procedures.md"
+        "remove COMMIT and DDL from the procedures, then see \"A procedure has committed\" in docs/alternatives/bridge-procedures.md"
     ))
 }

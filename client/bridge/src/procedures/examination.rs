@@ -24,7 +24,7 @@ const APPLICATION_PREFIX: &str = "gongji:A:check";
 
 fn fault(what: Text) -> BridgeError {
     BridgeError::new(Exit::Differs, what)
-        .next(text!("docs/bridge-procedures.md has the rules, under \"Procedures\""))
+        .next(text!("docs/alternatives/bridge-procedures.md has the rules, under \"Procedures\""))
 }
 
 struct Examination<'a> {

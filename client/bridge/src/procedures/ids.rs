@@ -165,7 +165,7 @@ impl Plan {
         if account.id_state == IdState::Confirmed && forgotten != Account::default() {
             tracing::warn!(
                 "the ledger has lost the freeing of an id, and the book keeps what was booked for its true owner: \
-                 see \"Recover\" in docs/bridge-procedures.md"
+                 see \"Recover\" in docs/alternatives/bridge-procedures.md"
             );
         }
         account.id_state = IdState::Freed;

@@ -102,7 +102,7 @@ async fn check_procedures(database: &mut Connection) -> Result<()> {
                     reference
                 );
                 BridgeError::new(Exit::InputOutput, what)
-                    .next(text!("docs/bridge-procedures.md lists the answers"))
+                    .next(text!("docs/alternatives/bridge-procedures.md lists the answers"))
             }
             Some(Answer::NotDone(_, words)) => {
                 let what =
@@ -189,7 +189,8 @@ pub async fn balances(
 
     if view.rsplit('.').next().is_some_and(|name| name.eq_ignore_ascii_case(BRIDGE_VIEW)) {
         let what = text!("the file comes from the bridge's own tables, so it proves nothing about the book");
-        let next = text!("create the view book_balances: see \"Compare\" in docs/bridge-procedures.md");
+        let next =
+            text!("create the view book_balances: see \"Compare\" in docs/alternatives/bridge-procedures.md");
         return Err(BridgeError::new(Exit::Differs, what).next(next));
     }
     Ok(())

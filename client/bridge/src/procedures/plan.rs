@@ -55,8 +55,9 @@ words! {
 /// correct by itself.
 pub fn missed_hand_back() -> BridgeError {
     let what = text!("the ledger has kept the accounts without a hand-back, and may have credited money");
-    BridgeError::new(Exit::WrongState, what)
-        .next(text!("see \"Recover\" in docs/bridge-procedures.md, then gongji-bridge take-over --again"))
+    BridgeError::new(Exit::WrongState, what).next(text!(
+        "see \"Recover\" in docs/alternatives/bridge-procedures.md, then gongji-bridge take-over --again"
+    ))
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -95,7 +95,7 @@ pub async fn follow(ledger: &Ledger, database: &mut Connection, status: &LedgerS
         } else {
             let what = text!("the ledger was restored, and its changeover does not fit the take-over");
             return Err(BridgeError::new(Exit::WrongState, what).next(text!(
-                "see \"Recover\" in docs/bridge-procedures.md, then gongji-bridge take-over --again"
+                "see \"Recover\" in docs/alternatives/bridge-procedures.md, then gongji-bridge take-over --again"
             )));
         }
     }

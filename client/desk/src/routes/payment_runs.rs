@@ -114,7 +114,8 @@ pub async fn draft_run(
     Ok(json_response(&item.to_json(&clerk)))
 }
 
-/// The file of an approved run. It leaves out the rows that the bank has answered, so that none is paid twice.
+/// The file of an approved run. It leaves out the rows that the bank has answered, so that none is paid
+/// twice.
 pub async fn download_run(
     State(desk): State<Arc<Desk>>,
     Extension(clerk): Extension<Clerk>,

@@ -63,7 +63,7 @@ impl DoubleSpendingCheck {
             for (province, was_kept) in provinces {
                 let Ok(is_kept) = is_kept_by_ledger(client, &province).await else { continue };
                 if is_kept && !was_kept {
-                    tracing::error!(%province, "money can be spent twice: the platform pays from this province's personal accounts, and the ledger keeps them, too; see docs/go-live.md");
+                    tracing::error!(%province, "money can be spent twice: the platform pays from this province's personal accounts, and the ledger keeps them, too; see docs/province/go-live.md");
                 }
                 self.provinces.lock().insert(province, is_kept);
             }

@@ -140,8 +140,8 @@ impl Standing {
         Some(&self.institutions.get(institution.as_str())?.suspension.as_ref()?.file)
     }
 
-    /// The balance of an institution that has this due for the month (rule `disbursement-amount`). None if its
-    /// area can have no run.
+    /// The balance of an institution that has this due for the month (rule `disbursement-amount`). None if
+    /// its area can have no run.
     pub fn balance(&self, payee @ (area, institution): PayeeKey, due: i128) -> Option<Balance> {
         self.areas.get(&area).filter(|runs| runs.state == RunState::Possible)?;
         let account = self.account(payee);

@@ -43,7 +43,7 @@ impl Error {
     pub(crate) fn other_history(node: &Connection, cause: String) -> Error {
         let message = tr!("the node at {address} lacks log entries that the backups have", node.address);
         Error::OtherHistory(CliError::new(Exit::Differs, message).because(cause).next(tr!(
-            "gongji status; if the disk of the only voter was reverted, stop all nodes, and restore from this folder: docs/restore.md"
+            "gongji status; if the disk of the only voter was reverted, stop all nodes, and restore from this folder: docs/operator/restore.md"
         )))
     }
 

@@ -60,7 +60,7 @@ pub async fn run(args: CatchUpArgs) -> Result<Exit, CliError> {
     }
     if restore.losses.is_empty() {
         show::warning(tr!(
-            "the restored ledger was below rule level 10, so the clerks repeat their own work: docs/catch-up.md"
+            "the restored ledger was below rule level 10, so the clerks repeat their own work: docs/province/catch-up.md"
         ));
     }
 
@@ -98,7 +98,7 @@ async fn read(client: &Client, province: &str) -> Result<(Restore, Checklist), C
     };
     let checklist = restore.checklist.take().ok_or_else(|| {
         CliError::new(Exit::Refused, tr!("the ledger keeps no checklist below rule level 10"))
-            .next(tr!("see \"Below rule level 10\" in docs/catch-up.md"))
+            .next(tr!("see \"Below rule level 10\" in docs/province/catch-up.md"))
     })?;
     Ok((restore, checklist))
 }

@@ -199,7 +199,7 @@ fn rights_of(name: &Name) -> String {
         Name::Job(Job::Desk(_)) => {
             tr!("acts on behalf of the agency's members of staff, and never for itself")
         }
-        Name::Job(_) => "docs/rights.md".to_owned(),
+        Name::Job(_) => "docs/reference/rights.md".to_owned(),
     }
 }
 

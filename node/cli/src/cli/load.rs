@@ -76,7 +76,7 @@ pub enum LoadCommand {
 }
 
 const PERSONS_HELP: &str = "\
-The file has these columns, in any order, with these names or the usual Chinese ones. docs/load.md has them all.
+The file has these columns, in any order, with these names or the usual Chinese ones. docs/province/load.md has them all.
   certno     the number of the certificate; or, in its place, person with the id in the ledger
   cert_type  the type of the certificate; 01 without this column
   insurance  310 or 390
@@ -90,7 +90,7 @@ empty cell then changes nothing.
 If anything goes wrong, run the same command again. The exit code is 3 if rows were rejected.";
 
 const BALANCES_HELP: &str = "\
-The file has these columns, in any order, with these names or the usual Chinese ones. docs/load.md has them all.
+The file has these columns, in any order, with these names or the usual Chinese ones. docs/province/load.md has them all.
   certno     the number of the certificate; or, in its place, person with the id in the ledger
   cert_type  the type of the certificate; 01 without this column
   balance    the balance in yuan, with the money that is frozen for quotas
@@ -98,7 +98,7 @@ The file has these columns, in any order, with these names or the usual Chinese 
 If anything goes wrong, run the same command again: no balance is booked twice. The exit code is 3 if rows were rejected.";
 
 const BINDINGS_HELP: &str = "\
-The file has these columns, in any order, with these names or the usual Chinese ones. docs/load.md has them all.
+The file has these columns, in any order, with these names or the usual Chinese ones. docs/province/load.md has them all.
   donor_certno        the number of the donor's certificate; or, in its place, donor with the id
   beneficiary_certno  the same for the beneficiary; or beneficiary with the id
   kinship             the beneficiary is the donor's spouse, parent, child, sibling, …
@@ -109,7 +109,7 @@ The file has these columns, in any order, with these names or the usual Chinese 
 If anything goes wrong, run the same command again. The exit code is 3 if rows were rejected.";
 
 const INSTITUTIONS_HELP: &str = "\
-The file has these columns, in any order, with these names or the usual Chinese ones. docs/institutions.md has them all.
+The file has these columns, in any order, with these names or the usual Chinese ones. docs/province/institutions.md has them all.
   institution  the national code: H or P, and eleven digits
   area         the pooling area, or a district of it, by its six digits
   status       normal, or stopped if it takes no more payments; without this column, new ones are normal

@@ -24,7 +24,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 #[derive(Debug, clap::Args)]
 pub struct ReenterArgs {
-    /// The rows of the tills, as csv or a workbook; docs/reenter.md lists the columns
+    /// The rows of the tills, as csv or a workbook; docs/alternatives/reenter.md lists the columns
     file: PathBuf,
     /// The file with the pseudonymisation key
     #[arg(long, value_name = "FILE")]

@@ -208,7 +208,7 @@ impl FirstNode {
         self.print_next_steps(&format_stamp(*complete_until));
     }
 
-    /// The steps of `docs/restore.md`, with the values of this cluster.
+    /// The steps of `docs/operator/restore.md`, with the values of this cluster.
     fn print_next_steps(&self, lost_after: &str) {
         let v1::Member { node, api_address: address, peer_address } = &self.node;
         let data_dir = std::path::absolute(&self.data_dir).unwrap_or_else(|_| self.data_dir.clone());
@@ -216,7 +216,7 @@ impl FirstNode {
             show::line(format!("{number}. {text}"));
             lines.iter().for_each(|line| show::line(format!("     {line}")));
         };
-        show::next_step(tr!("the steps of docs/restore.md"));
+        show::next_step(tr!("the steps of docs/operator/restore.md"));
         step(
             1,
             tr!("check these settings in /etc/gongji/node.toml, and start this node:"),
@@ -236,7 +236,9 @@ impl FirstNode {
                     lost_after,
                     address
                 ),
-                tr!("Follow docs/catch-up.md: gongji rejoin for your node, and then gongji catch-up."),
+                tr!(
+                    "Follow docs/province/catch-up.md: gongji rejoin for your node, and then gongji catch-up."
+                ),
             ],
         );
         step(

@@ -1,5 +1,5 @@
-//! A mock of Jiangsu's book of personal accounts, with the four calls of `docs/bridge-calls.md`. A real
-//! province builds its own.
+//! A mock of Jiangsu's book of personal accounts, with the four calls of `docs/province/bridge-calls.md`. A
+//! real province builds its own.
 //!
 //! It is kept in memory, and opens an account for any person on first use, so that visitors can enrol donors
 //! of their own.

@@ -83,7 +83,8 @@ impl Hospital {
             .await
     }
 
-    /// Sends a message. If its outcome is unknown, it is reversed, as `docs/gateway-sandbox.md` demands.
+    /// Sends a message. If its outcome is unknown, it is reversed, as `docs/alternatives/gateway-sandbox.md`
+    /// demands.
     async fn send_or_reverse(
         &self,
         infno: &str,

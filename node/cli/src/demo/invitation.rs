@@ -48,7 +48,7 @@ pub async fn open_sandbox(cluster: &Cluster, narrator: &Narrator) -> Result<(), 
     };
     tokio::spawn(Gateway::new(cluster.client(0), &settings)?.serve(listener, std::future::pending()));
     narrator.heading(&tr!(
-        "It also speaks the national platform's interface (docs/gateway.md). A test person pays:"
+        "It also speaks the national platform's interface (docs/alternatives/gateway.md). A test person pays:"
     ));
     narrator.line(format!("curl -s http://{address}/fsi/api -d '{}'", gateway::example()));
     Ok(())

@@ -59,7 +59,7 @@ pub fn render(status: &v1::StatusResponse) -> String {
     if !status.catching_up.is_empty() {
         let provinces = status.catching_up.join(", ");
         lines.push(tr!(
-            "provinces that are catching up after the restore: {provinces}; next for each: docs/catch-up.md",
+            "provinces that are catching up after the restore: {provinces}; next for each: docs/province/catch-up.md",
             provinces
         ));
     }
@@ -73,7 +73,7 @@ pub fn render(status: &v1::StatusResponse) -> String {
     if let Some(ahead_ms) = ledger_ahead_ms(status).filter(|ahead_ms| clocks::is_skewed(*ahead_ms)) {
         let ahead = translate(&clocks::describe_skew(ahead_ms));
         lines.push(tr!(
-            "ledger time is {ahead} of the time of day; next: read \"Clocks\" in docs/operation.md",
+            "ledger time is {ahead} of the time of day; next: read \"Clocks\" in docs/operator/operation.md",
             ahead
         ));
     }

@@ -132,8 +132,9 @@ impl MissingSettings {
                     "the ledger already has money of province {province}, so nothing was changed",
                     province
                 );
-                return Err(CliError::usage(message)
-                    .next(tr!("take the steps one by one: gongji scheme --help, and docs/go-live.md")));
+                return Err(CliError::usage(message).next(tr!(
+                    "take the steps one by one: gongji scheme --help, and docs/province/go-live.md"
+                )));
             }
         }
         Ok(())

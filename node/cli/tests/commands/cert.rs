@@ -6,7 +6,7 @@ use client::trust::Keyring;
 use node::{Node, Settings};
 use std::fs;
 
-/// Follows the steps in `docs/certificates.md`.
+/// Follows the steps in `docs/operator/certificates.md`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_certificate_is_requested_signed_shown_and_used() {
     let dir = tempfile::tempdir().expect("a folder");

@@ -1,5 +1,5 @@
-//! The certificate of a loader loads and compares, and does nothing else. `docs/rights.md` has all its
-//! transaction types and methods.
+//! The certificate of a loader loads and compares, and does nothing else. `docs/reference/rights.md` has all
+//! its transaction types and methods.
 
 use crate::family::{DAUGHTER, FATHER, HOSPITAL, SUZHOU, populate, yuan};
 use crate::program::{CommandOutput, Secured};

@@ -1,5 +1,5 @@
 //! Checks that every mistake of an agency, a province or the nation has the way back that
-//! `docs/corrections.md` names.
+//! `docs/staff/corrections.md` names.
 //!
 //! Random histories are played at the latest rule level. Now and then, a transaction counts as a mistake, and
 //! two copies of the ledger are made: one without it, and one with it. The same time passes in both. A clerk

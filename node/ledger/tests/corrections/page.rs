@@ -1,4 +1,5 @@
-//! Reads the tables of mistakes in `docs/corrections.md`, and the table of rights in `docs/rules.md`.
+//! Reads the tables of mistakes in `docs/staff/corrections.md`, and the table of rights in
+//! `docs/rules/rights.md`.
 //!
 //! A row has five cells: the mistakes, the way back, its senders, its conditions, and what stays. Transaction
 //! types stand in backticks. A condition and a remainder are links of the form `[any words][label]`, whose
@@ -44,11 +45,11 @@ pub struct Page {
 
 impl Page {
     pub fn english() -> Page {
-        Page::read("corrections.md")
+        Page::read("staff/corrections.md")
     }
 
     pub fn chinese() -> Page {
-        Page::read("zh/corrections.md")
+        Page::read("zh/staff/corrections.md")
     }
 
     fn read(name: &str) -> Page {
@@ -113,7 +114,7 @@ pub fn kind_of(caller: &Caller) -> &'static str {
 
 /// The transaction types that the nation, a province or an agency may send, by the table of rights.
 pub fn transaction_types_of_agencies() -> BTreeSet<String> {
-    let text = read_page("rules.md");
+    let text = read_page("rules/rights.md");
     let (_, table) =
         text.split_once("| transaction | national | province | agency |").expect("the table of rights");
     let rows = table_rows(table).filter(|cells| cells.iter().skip(1).take(3).any(|cell| !cell.is_empty()));

@@ -1,5 +1,5 @@
 //! The rule levels from which the model decides differently. It has its own copy of them, so that a rule
-//! which the ledger moves to another level shows as a difference. `docs/rules-earlier.md` describes the
+//! which the ledger moves to another level shows as a difference. `docs/rules/earlier.md` describes the
 //! levels.
 
 pub const GENESIS: u16 = 1;

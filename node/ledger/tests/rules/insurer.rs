@@ -3,7 +3,7 @@
 use super::{in_workspace, read};
 use ledger::rules::insurer::{EnrollerRole, Right, Standing, right};
 
-const PAGES: [&str; 2] = ["docs/rules.md", "docs/zh/rules.md"];
+const PAGES: [&str; 2] = ["docs/rules/persons.md", "docs/zh/rules/persons.md"];
 const ROWS: [(Standing, [&str; 2]); 5] = [
     (Standing::Provisional, ["provisional", "临时登记"]),
     (Standing::InForce, ["normal, in arrears, frozen", "正常、欠费、冻结"]),
@@ -29,9 +29,12 @@ fn the_rule_book_has_the_table_of_insurers() {
     for (language, page) in PAGES.into_iter().enumerate() {
         let rows = ROWS.map(|(standing, names)| {
             let cells = COLUMNS.map(|claimant| words(right(standing, claimant))[language]);
-            format!("  | {} | {} |\n", names[language], cells.join(" | "))
+            format!("| {} | {} |\n", names[language], cells.join(" | "))
         });
         let table = rows.concat();
-        assert!(read(&in_workspace(page)).contains(&table), "{page} must have these rows:\n{table}");
+        assert!(
+            read(&in_workspace(page)).replace("\n  |", "\n|").contains(&table),
+            "{page} must have these rows:\n{table}"
+        );
     }
 }

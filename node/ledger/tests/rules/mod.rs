@@ -1,19 +1,18 @@
 //! Checks the rule book, which is written by hand in English and Chinese.
 //!
-//! A rule is an item of the form ``* **Title** (`refund-order`). Text``. A script cites the rules that it
-//! tests in its first line, as in `# [refund-order, refund-month] A sentence.` A comment cites one by the
-//! word "rule" and the id in backticks, as in "rule `refund-order`".
+//! A rule is an item of the form ``* **Title** (`refund-order`). Text``, or the rows of a table whose last
+//! cell is its id. A script cites the rules that it tests in its first line, as in `# [refund-order,
+//! refund-month] A sentence.` A comment cites one by the word "rule" and the id in backticks, as in "rule
+//! `refund-order`".
 
+mod examples;
 mod insurer;
 mod rights;
 
 use crate::scripts::script_paths;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-
-/// The pages of the rule book. Each is in `docs/`, and in Chinese in `docs/zh/`.
-const PAGES: [&str; 2] = ["rules.md", "rules-earlier.md"];
 
 /// The folders whose Rust files may cite rules.
 const SOURCE_FOLDERS: [&str; 3] = ["client", "node", "tests"];
@@ -26,15 +25,31 @@ fn read(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_else(|error| panic!("read {}: {error}", path.display()))
 }
 
-/// The ids of all rules in the pages of this folder, in their order.
+/// The texts of the rule book's pages by their names, for `docs` or `docs/zh`.
+fn pages(folder: &str) -> BTreeMap<String, String> {
+    let files = fs::read_dir(in_workspace(folder).join("rules")).expect("the rule book");
+    let page = |file: fs::DirEntry| (file.file_name().display().to_string(), read(&file.path()));
+    files.map(|file| page(file.expect("a page"))).collect()
+}
+
+/// The id of the rule that a line states.
+fn stated_id(line: &str) -> Option<&str> {
+    if line.starts_with("* **") {
+        return line
+            .split_once("** (")
+            .or_else(|| line.split_once("**（"))
+            .and_then(|(_, rest)| as_rule_id(rest));
+    }
+    let (_, last_cell) = line.strip_suffix(" |")?.rsplit_once("| ")?;
+    as_rule_id(last_cell).filter(|id| id.len() + 2 == last_cell.len())
+}
+
+/// The ids of all rules in the pages of this folder, in their order, and once for each page.
 fn rule_ids(folder: &str) -> Vec<String> {
     let mut ids = Vec::new();
-    for page in PAGES {
-        let text = read(&in_workspace(folder).join(page));
-        for line in text.lines().filter(|line| line.starts_with("* **")) {
-            let id = line.split('`').nth(1).unwrap_or_else(|| panic!("{folder}/{page}: no id in {line}"));
-            ids.push(id.to_owned());
-        }
+    for text in pages(folder).values() {
+        let mut seen = BTreeSet::new();
+        ids.extend(text.lines().filter_map(stated_id).filter(|id| seen.insert(*id)).map(str::to_owned));
     }
     ids
 }
@@ -100,7 +115,7 @@ fn the_chinese_pages_have_the_same_rules() {
 
     let mut seen = BTreeSet::new();
     for id in &english {
-        assert!(seen.insert(id), "two rules have the id {id}");
+        assert!(seen.insert(id), "two pages have the rule {id}");
     }
 }
 
@@ -147,7 +162,9 @@ fn the_table_of_rights_is_up_to_date() {
     const MARKER: &str = "<!-- scripts/golden.sh writes the rest of this page. -->\n";
 
     let rights = rights::Rights::find();
-    for (page, table) in [("docs/rules.md", rights.in_english()), ("docs/zh/rules.md", rights.in_chinese())] {
+    for (page, table) in
+        [("docs/rules/rights.md", rights.in_english()), ("docs/zh/rules/rights.md", rights.in_chinese())]
+    {
         let path = in_workspace(page);
         let text = read(&path);
         let (by_hand, generated) = text.split_once(MARKER).expect("the marker before the table");

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::{env, fs};
 
 const OPENAPI_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/openapi.json");
-const DESCRIPTION: &str = "Submits transactions to the ledger and reads it, with JSON. docs/http.md shows the first steps, and docs/app.md those of the app. \
+const DESCRIPTION: &str = "Submits transactions to the ledger and reads it, with JSON. docs/developer/http.md shows the first steps, and docs/developer/app.md those of the app. \
     Every connection needs a client certificate. Status 200 means that the answer is final, also if it is a refusal. \
     After any other status, or without an answer, send the same transaction again with the same request id: it is \
     never done twice. Later versions add fields and enum values to answers: ignore what you do not know.";

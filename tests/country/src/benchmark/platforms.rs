@@ -1,4 +1,5 @@
-//! The provinces' platforms, which make the calls of `docs/platform.md` to their own nodes with the Rust SDK.
+//! The provinces' platforms, which make the calls of `docs/province/platform.md` to their own nodes with the
+//! Rust SDK.
 //!
 //! They have no database. And they wait for a late answer where the guide takes cash, so that its time is
 //! measured.

@@ -1,4 +1,4 @@
-//! A province's own book of personal accounts, with the four calls of `docs/bridge-calls.md`.
+//! A province's own book of personal accounts, with the four calls of `docs/province/bridge-calls.md`.
 
 use crate::money::{Fen, text};
 use bytes::Bytes;

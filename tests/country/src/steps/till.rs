@@ -1,4 +1,5 @@
-//! A till settles, cancels and reverses, by the rules that `docs/gateway-sandbox.md` gives to vendors.
+//! A till settles, cancels and reverses, by the rules that `docs/alternatives/gateway-sandbox.md` gives to
+//! vendors.
 
 use crate::applications::read_answers;
 use crate::country::Country;

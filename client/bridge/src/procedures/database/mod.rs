@@ -105,7 +105,7 @@ fn unsuitable_server(lack: Text) -> BridgeError {
 /// The advice for a server that may lack something.
 fn supported_servers_advice() -> Text {
     text!(
-        "stored procedures need PostgreSQL 9.6, MySQL 8.0 or MariaDB 10.6, or a later version; with any other database, offer the book by HTTP: docs/bridge.md"
+        "stored procedures need PostgreSQL 9.6, MySQL 8.0 or MariaDB 10.6, or a later version; with any other database, offer the book by HTTP: docs/province/bridge.md"
     )
 }
 

@@ -30,7 +30,7 @@ Put each export into the folder, and then a marker with the same name and .ok at
   book          is compared with gongji accounts compare, after the others
 
 The marker is empty, or has flags for its file: --count, --max-ended, --allow-odd-numbers or --as-of.
-Each export moves on to the folder loaded or failed, and its rejected rows to review. docs/load.md is the manual.
+Each export moves on to the folder loaded or failed, and its rejected rows to review. docs/province/load.md is the manual.
 
 The exit code is 8 while a file needs you, and otherwise 3 if rows were rejected.";
 

@@ -7,8 +7,8 @@ use crate::platform::notes::{Entry, InjectedFault, NODE_COUNT, OWN_NODE_INDEX};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The time limits of docs/platform.md: for one donor check, for any other try, and for all calls of a
-/// hospital message.
+/// The time limits of docs/province/platform.md: for one donor check, for any other try, and for all calls of
+/// a hospital message.
 const DONOR_CHECK_TIME_LIMIT: Duration = Duration::from_millis(500);
 const ATTEMPT_TIME_LIMIT: Duration = Duration::from_millis(1_500);
 const MESSAGE_TIME_LIMIT: Duration = Duration::from_secs(3);

@@ -30,7 +30,7 @@ import java.util.function.LongSupplier;
 import javax.sql.DataSource;
 
 /**
- * Lets relatives pay the bills of a province's platform, as docs/platform.md describes. Any number of threads and instances may use it.
+ * Lets relatives pay the bills of a province's platform, as docs/province/platform.md describes. Any number of threads and instances may use it.
  *
  * <p>Your {@link Settlements} are the truth. Before the ledger hears of a bill, your transaction takes a lock, and the bill is marked as unsent on
  * another connection. Once your transaction has ended, {@link #resend} brings the ledger to whatever it has committed.
