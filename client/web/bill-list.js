@@ -1,8 +1,11 @@
 // A person's bills as they stand, one row for each. Every amount is the ledger's.
 import { city } from './areas.js';
 import { h } from './dom.js';
+import { institutionLabel } from './institutions.js';
 import { reasonsFor } from './obstacle.js';
-import { link, pagedTable } from './paged.js';
+import { pagedTable } from './paged.js';
+import { marksOf } from './relatives.js';
+import { hasBalance } from './standing.js';
 import { amountOf, plain } from './typed.js';
 import { fen, minute, money, second, t, word } from './words.js';
 
@@ -11,8 +14,8 @@ export const billLink = ({ payment, at }) => h('a', { href: `#/payment/${payment
 
 /** @param {Api.BillRow} row */
 function where({ area, institution, premium, premium_year: year, bill }) {
-  const payee = institution || word('bills', premium, { year });
-  return [city(area), payee, bill && `${t('payment.bill')} ${bill}`].filter(Boolean).join(t('comma'));
+  const payee = institution ? institutionLabel(institution) : word('bills', premium, { year });
+  return [payee, h('p.muted', city(area), bill && `${t('comma')}${t('payment.bill')} ${bill}`)];
 }
 
 /** @param {Api.BillRow} row Why a part of the patient's bill is left to pay. */
@@ -27,8 +30,9 @@ function partsOf({ payers, aid }, donor) {
   return fen(aid) > 0 && amounts[0] !== aid ? (amounts.length ? amounts : ['0.00']) : [];
 }
 
-/** @type {(row: Api.BillRow, donor?: string) => Element} */
-function rowOf(row, donor) {
+/** @type {(row: Api.BillRow, relatives: import('./relatives.js').Relative[], donor?: string) => Element} */
+function rowOf(row, relatives, donor) {
+  const patient = donor && relatives.find(({ id }) => id === row.beneficiary);
   /** @type {(key: string, amount: string) => Element} */
   const note = (key, amount) => h('p.muted', t(key, { amount: money(amount) }));
   /** @param {string} amount */
@@ -36,7 +40,7 @@ function rowOf(row, donor) {
   return h(
     'tr',
     h('td', billLink(row)),
-    h('td', donor && [link(row.beneficiary), ' '], where(row), !donor && why(row)),
+    h('td', patient && h('p', patient.kin, marksOf(patient)), where(row), !donor && why(row)),
     // The office of a donor does not see the amount of the bill.
     h(
       'td.number',
@@ -49,20 +53,23 @@ function rowOf(row, donor) {
   );
 }
 
+/** @param {Api.Person} person The ledger has all bills of a person only if it keeps her account. */
+export const ownBillsTitle = person => t(hasBalance(person) ? 'person.payments' : 'own.payments');
+
 /**
  * The list, with a search by amount. False if it is empty.
- * @param {string} title
- * @param {string} person
+ * @param {import('./standing.js').Records} records
  * @param {'SIDE_BENEFICIARY'|'SIDE_DONOR'} side
  */
-export async function billList(title, person, side) {
-  const donor = side === 'SIDE_DONOR' ? person : undefined;
-  const heads = ['column.time', 'column.place', 'bills.amount', 'daily.aid', 'bills.recovered', 'person.status'];
+export async function billList({ person, relatives }, side) {
+  const donor = side === 'SIDE_DONOR' ? person.person : undefined;
+  const title = donor ? t('overview.aid') : ownBillsTitle(person);
+  const heads = ['column.time', 'column.institution', 'bills.amount', 'daily.aid', 'bills.recovered', 'person.status'];
   /** @param {string} amount */
   const tableOf = amount =>
     pagedTable(
-      `/v1/persons/${person}/bills?side=${side}&amount=${amount}`,
-      (/** @type {Api.BillRow} */ row) => rowOf(row, donor),
+      `/v1/persons/${person.person}/bills?side=${side}&amount=${amount}`,
+      (/** @type {Api.BillRow} */ row) => rowOf(row, relatives, donor),
       h(
         'tr',
         heads.map((key, at) => h(at > 1 && at < 5 ? 'th.number' : 'th', t(key))),

@@ -13,7 +13,7 @@ export const en = {
     reference: 'Reference {reference}', institution: 'Payments to {id}', amount: 'Payments of {id}',
   },
   here: "{name}'s node", other: '中文', dark: 'Dark', light: 'Light',
-  keys: 'Keys: 1–7 pages, / find, L language, D dark', copy: 'Copy', copied: 'Copied',
+  keys: 'Keys: 1–7 pages, / find, L language, D dark', copy: 'Copy', copied: 'Copied', details: 'Details',
   remedy: 'Next', command: 'As a command',
   asOf: 'As of {time}, log index {index}',
   list: { comma: ', ', more: '{first} and {others} others' },

@@ -11,7 +11,7 @@ export const zh = {
     reference: '单据号 {reference}', institution: '{id} 的结算', amount: '{id} 元的结算',
   },
   here: '{name}节点', other: 'English', dark: '深色', light: '浅色', keys: '按键：1–7 切换页面，/ 查找，L 语言，D 深浅色',
-  copy: '复制', copied: '已复制',
+  copy: '复制', copied: '已复制', details: '详情',
   remedy: '下一步', command: '对应命令',
   asOf: '截至 {time}，账本序号 {index}',
   list: { comma: '、', more: '{first}等 {count} 省' },

@@ -138,10 +138,10 @@ async function route(event) {
   }
   if (mine !== turn) return;
   const inMatrix = document.activeElement?.matches('.matrix');
-  const wasOpen = last === name && one('main details[open]');
+  const wasOpen = last === name && one('main details:not(.details)[open]');
   main.replaceChildren(page);
   if (inMatrix) one('.matrix')?.focus({ preventScroll: true });
-  if (wasOpen) one('main details')?.setAttribute('open', '');
+  if (wasOpen) one('main details:not(.details)')?.setAttribute('open', '');
   if (last !== name) scrollTo(0, 0);
   site.shown?.(main, !!event || last !== name);
   last = name;
@@ -191,7 +191,7 @@ export async function start(given) {
   // A click anywhere in a row opens its link.
   addEventListener('click', event => {
     const target = /** @type {Element} */ (event.target);
-    if (target.closest('a, input, label, button, form') || String(getSelection())) return;
+    if (target.closest('a, input, label, button, form, td details') || String(getSelection())) return;
     target.closest('tr')?.querySelector('a')?.click();
   });
   await route();

@@ -2,6 +2,7 @@
 import { agencyName } from './agency.js';
 import { city } from './areas.js';
 import { h } from './dom.js';
+import { details, facts } from './parts.js';
 import { hasRole } from './server.js';
 import { fen, minute, money, monthName, second, t } from './words.js';
 
@@ -65,13 +66,13 @@ function cancellationOf({ reference, number, booked_on: day, unanswered, confirm
 }
 
 /** @param {Step} step */
-const item = ({ title, more, at, id, href, next }) => h('li', { 'data-next': next },
+const item = ({ title, more, at, href, next }) => h('li', { 'data-next': next },
   h('time', { title: at && second(at) }, at ? minute(at) : next ? t('life.next') : ''),
-  h('div', h('b', href ? h('a', { href }, title) : title), more && h('p', more)),
-  h('code', { title: t('life.place') }, id || ''));
+  h('div', h('b', href ? h('a', { href }, title) : title), more && h('p', more)));
 
 /** @param {Step[]} steps */
-export const timeline = steps => h('section.life', h('h2', t('life')), h('ol', steps.map(item)));
+export const timeline = steps => h('section.life', h('h2', t('life')), h('ol', steps.map(item)),
+  details(facts(steps.map(({ title, id }) => id && [title, h('code', id)]))));
 
 /**
  * @param {Api.Payment} payment

@@ -3,7 +3,8 @@
 import { area, city } from './areas.js';
 import { refunded } from './bill.js';
 import { h } from './dom.js';
-import { addr, another, answer, command, section } from './parts.js';
+import { institutionLabel } from './institutions.js';
+import { addr, another, answer, command, section, site } from './parts.js';
 import { placeOf } from './provinces.js';
 import { find, hasRole, ifAllowed, own } from './server.js';
 import { follow } from './target.js';
@@ -43,7 +44,7 @@ export function recent(page, { latest: payments, older }, filter = '', title = '
     ? [h('td', h('a', { href: `#/person/${one.beneficiary}` }, h('code', short(one.beneficiary)))),
       h('td', area(one.home)), h('td.number', minute(one.at))]
     : [h('td', h('a', { href: `#/${page}/${one.payment}`, title: one.payment }, second(one.at).slice(5))),
-      h('td', one.institution ? h('code', one.institution) : word('use', one.usage)),
+      h('td', one.institution ? institutionLabel(one.institution) : word('use', one.usage)),
       h('td.number', money(one.amount), refunded(one), one.partial && h('p.muted', t('partial')))]);
   const heads = isPerson ? ['person', 'person.insured', 'column.time']
     : ['column.time', 'column.institution', 'column.amount'];
@@ -83,7 +84,7 @@ export function field(kind, value = '') {
   const input = h('input', { value, 'aria-label': t(`lookup.${kind}`), autocomplete: 'off', spellcheck: 'false' });
   const submit = event => {
     event.preventDefault();
-    hint.textContent = follow(input.value);
+    hint.textContent = (site.follow || follow)(input.value);
   };
   return h('section', h('form', { onsubmit: submit }, input, h('button', t('lookup.find')), hint),
     h('p.muted', t(kind === 'payment' ? 'lookup.forms' : 'overview.identity')));

@@ -1,4 +1,4 @@
-// What the lists of a person share: a table with the newest rows, and a button for older ones.
+// What lists share: a table with the newest rows and a button for older ones, and the link to a person.
 import { h } from './dom.js';
 import { get } from './server.js';
 import { short, t } from './words.js';

@@ -3,12 +3,19 @@ import { h, mark, put } from './dom.js';
 import { now, own } from './server.js';
 import { clock, count, nodeName, t, textOf } from './words.js';
 
-/** What the desk changes in the console's pages: it shows no commands, finds a person by a card, and names clerks. */
-export const site = { hasCommands: true, findCard: /** @type {?(number: string) => void} */ (null),
-  senderOf: /** @type {?(decision: string) => Element} */ (null) };
+/** What the desk changes in the console's pages: it shows no commands, has its own search, knows some cards, and names clerks. */
+export const site = {
+  hasCommands: true,
+  follow: /** @type {?(text: string) => string} */ (null),
+  maskOf: /** @type {(person: string) => string} */ (() => ''),
+  senderOf: /** @type {?(decision: string) => Element} */ (null),
+};
 
 /** A section with its heading. */
 export const section = (title, ...rest) => h('section', h('h2', title), ...rest);
+
+/** Hides ids, log positions and whatever else a citizen does not ask about. */
+export const details = (...parts) => h('details.details', h('summary', t('details')), ...parts);
 
 /** The page's answer in a sentence, and what to do about it. */
 export function answer(title, more, state = 'well') {

@@ -3,17 +3,18 @@ import { area, city } from './areas.js';
 import { backWords, paidOutside, refunded } from './bill.js';
 import { dailyPage } from './daily.js';
 import { h } from './dom.js';
+import { institutionLabel, institutionName } from './institutions.js';
 import { life, seesMonths } from './life.js';
 import { latest, lookup, results } from './lookup.js';
 import { reasonsFor, skippedWords } from './obstacle.js';
-import { addr, another, answer, asOf, bar, command, facts } from './parts.js';
+import { addr, another, answer, asOf, bar, command, details, facts, site } from './parts.js';
 import { billHeadline, billLife, debtNotice, rest } from './revisions.js';
 import { saveButton } from './save.js';
 import { seek } from './seek.js';
 import { find, get, hasRole } from './server.js';
 import { isInstitution } from './target.js';
 import { amountOf } from './typed.js';
-import { donorOf, fen, minute, money, second, short, sum, t, word, yuan } from './words.js';
+import { donorOf, fen, minute, money, second, sum, t, word, yuan } from './words.js';
 
 /** Finds a payment by its id, or by that of its refund or hold. Only a hold may have no payment. */
 async function findBy(id) {
@@ -72,8 +73,14 @@ const split = parts => h('section.split', bar(parts.map(part => ({ kind: part.ki
     h('span', h(`i.dot.${part.kind}`), part.name),
     h('span.muted', part.place, part.back ? t('part.refunded', { amount: yuan(part.back) }) : '')))));
 
-const person = id => [t('person'), h(seesPersons() ? 'a' : 'span', { href: seesPersons() && `#/person/${id}`, title: id },
-  h('code', short(id)))];
+/** Leads from a payment or a hold to the patient. A donor's office may not open that page. */
+const patient = ({ beneficiary: id, partial }) => seesPersons() && !partial &&
+  [t('payment.patient'), h('a', { href: `#/person/${id}` }, site.maskOf(id) || t('payment.patient.open'))];
+
+/** The ids and codes of a payment or a hold. */
+const ids = ({ payment, beneficiary, institution, med_type: kind }) => facts([payment && [t('payment.payment'), h('code', payment)],
+  institution && [t('payment.institution'), h('code', institution)], kind && [t('payment.med_type'), h('code', kind)],
+  [t('person.id'), h('code', beneficiary)]]);
 
 const relationsOf = parts => Promise.all(parts.map(part => seesPersons() &&
   find(`/v1/relations/${part.relation}`).then(reply => reply && reply.relation)));
@@ -96,14 +103,15 @@ const receipt = ({ payment }) => saveButton(t('reader.receipt'), `${payment}.tlo
 function invoice(record) {
   const code = key => record[key] ? [t(`payment.${key}`), h('code', record[key])] : null;
   const fee = key => record[key] != null && [t(`payment.${key}`), money(record[key])];
-  return [code('institution'), [t('column.place'), area(record.area)], [t('payment.use'), word('use', record.usage)],
-    code('med_type'), code('reference'), code('bill'), fee('total'), fee('fund'),
+  return [record.institution && [t('column.institution'), institutionLabel(record.institution)],
+    [t('column.place'), area(record.area)], [t('payment.use'), word('use', record.usage)],
+    code('reference'), code('bill'), fee('total'), fee('fund'),
     paidOutside(record) > 0 && [t('payment.outside'), yuan(paidOutside(record))]];
 }
 
 function paymentFacts(payment) {
   const day = key => payment[key] && [t(`payment.${key}`), payment[key]];
-  return facts([[t('payment.payment'), h('code', payment.payment)], person(payment.beneficiary),
+  return facts([patient(payment),
     ...payment.partial ? [] : [[t('person.insured'), area(payment.home)], [t('person.insurance'), word('insurance', payment.insurance)]],
     ...invoice(payment), day('treated_on'), day('booked_on')]);
 }
@@ -112,7 +120,7 @@ function paymentFacts(payment) {
 const beside = (payment, record, header, actionsOf) => h('aside', another(t('payment.another')), payment && [paymentFacts(payment),
   actionsOf?.(payment, record.payments || [payment]),
   !payment.partial && h('p.links', h('a', { href: `#/proof/${payment.payment}` }, t('payment.check')), receipt(payment))],
-asOf(header), h('details', h('summary', t('raw')), h('pre', JSON.stringify(record, null, 2))));
+details(payment && ids(payment), asOf(header), h('pre', { tabindex: 0 }, JSON.stringify(record, null, 2))));
 
 /** One page for all payments of a bill. It may have none, if its revision of zero has come first. */
 async function showBill(issuer, number, actionsOf) {
@@ -120,7 +128,7 @@ async function showBill(issuer, number, actionsOf) {
   const ids = new Set(bill.payments.flatMap(({ legs }) => legs.map(({ relation }) => relation)));
   const found = await relationsOf([...ids].map(relation => ({ relation })));
   const relations = new Map(found.filter(Boolean).map(one => [one.relation, one]));
-  const place = last ? word('occasion', last.usage, { area: area(last.area), year: last.premium_year }) : issuer;
+  const place = last ? word('occasion', last.usage, { area: area(last.area), year: last.premium_year }) : await institutionName(issuer);
   return h('div.payment.revised', answer(billHeadline(bill), t('revised.of', { place, number })),
     h('div.records', debtNotice(bill), rest(bill), billLife(bill, relations)), beside(last, bill, header, actionsOf),
     command(`gongji query bill ${issuer} ${number}${addr()}`));
@@ -145,7 +153,7 @@ async function show(found, actionsOf) {
   const relations = await relationsOf(payment.legs);
   const parts = partsOf(payment, relations), successor = await successorOf(payment);
   return h('div.payment', answer(headline(payment, parts), occasion(payment) + partNote(payment), payment.reversed ? 'down' : 'well'),
-    split(parts), h('div.records', successor && h('p.links', h('a', { href: `#/payment/${successor}` }, t('revised.replaced', { payment: successor }))),
+    split(parts), h('div.records', successor && h('p.links', h('a', { href: `#/payment/${successor}` }, t('revised.replaced'))),
       await debtOf(payment), reasons(payment), life(payment, parts, found.hold)),
     beside(payment, payment, header, actionsOf),
     command(`gongji query payment ${payment.payment}${addr()}`));
@@ -159,9 +167,10 @@ function showHold({ hold, header }) {
   return h('div.payment',
     answer(word('hold', hold.state, values),
       t(hold.state === 'HOLD_STATE_HELD' ? 'hold.until' : 'hold.ended', values) + partNote(hold)),
-    h('section', facts([person(hold.beneficiary), [t('column.time'), second(hold.at)], ...invoice(hold),
+    h('section', facts([patient(hold), [t('column.time'), second(hold.at)], ...invoice(hold),
       part('part.own', fen(hold.own)), part('daily.aid', sum(hold.legs, leg => fen(leg.amount))), part('part.cash', fen(hold.cash))])),
-    h('aside', another(t('payment.another')), asOf(header)), command(`gongji query hold ${hold.hold}${addr()}`));
+    h('aside', another(t('payment.another')), details(ids(hold), asOf(header))),
+    command(`gongji query hold ${hold.hold}${addr()}`));
 }
 
 /** Several payments with one reference. */
@@ -181,7 +190,7 @@ async function paidTo(institution, text, actionsOf) {
   if (new Set(payments.map(one => one.revised ? one.bill : one)).size > 1) return choose(payments, institution, text);
   if (payments.length) return show({ header, payment: payments[0] }, actionsOf);
   const found = text && !amount ? { latest: [] } : await latest(filter);
-  if (found.latest.length) return results(found, { institution }, filter);
+  if (found.latest.length) return results(found, { institution: await institutionName(institution) }, filter);
   return lookup('payment', `${institution} ${text}`.trim(), t(text ? 'seek.institution' : 'lookup.again', { institution }));
 }
 

@@ -18,8 +18,8 @@ export const debtNotice = ({ debt }) =>
   fen(debt) > 0 && h('section.notices', h('p.why', t('refund.debt', { amount: money(debt) })));
 
 /** @param {Api.BillRecord} bill What the last revision has asked for, and why the aid is not more than it is. */
-export function rest({ revision, asked = '0.00', unaided, recovered, obstacles }) {
-  const values = { revision, asked: money(asked), unaided: money(unaided) };
+export function rest({ asked = '0.00', unaided, recovered, obstacles }) {
+  const values = { asked: money(asked), unaided: money(unaided) };
   const kind = !fen(asked) ? 'zero' : fen(unaided) ? 'short' : fen(recovered) ? 'asks' : 'whole';
   const reasons = reasonsFor(obstacles, true);
   return h(
@@ -44,7 +44,7 @@ function stepOf({ decision, at, paying }, { payments }, relations) {
   const owner = payments.find(({ refunds }) => refunds.some(({ refund }) => refund === decision));
   const refund = owner?.refunds.find(one => one.refund === decision);
   const words = [];
-  if (owner && refund && paid) words.push(t('revised.replaces', { payment: owner.payment }));
+  if (owner && refund && paid) words.push(t('revised.replaces'));
   else if (owner && refund) {
     const key = refund.undoes ? 'revised.again' : 'revised.back';
     words.push(...refund.legs.map(part => share(key, owner.legs[part.leg], part.amount)));

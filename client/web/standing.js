@@ -3,11 +3,24 @@
 import { agencyName } from './agency.js';
 import { area, city } from './areas.js';
 import { h } from './dom.js';
-import { ruleWords } from './obstacle.js';
+import { institutionName } from './institutions.js';
+import { obstacleWords, ruleWords } from './obstacle.js';
 import { answer, facts } from './parts.js';
 import { placeOf } from './provinces.js';
+import { directionWords, isActive, isProposed } from './relatives.js';
 import { find, get, now } from './server.js';
 import { day, fen, money, nameOf, t, word } from './words.js';
+
+/**
+ * What the page of a person has loaded.
+ * @typedef {Object} Records
+ * @property {string} asked The id that has led to the person.
+ * @property {string} institution The one that would send a bill. Empty for any in the person's area.
+ * @property {Api.ReplyHeader} header
+ * @property {Api.Person} person
+ * @property {Api.Spendable} spendable
+ * @property {import('./relatives.js').Relative[]} relatives
+ */
 
 const DAY_MS = 86_400_000;
 /** The days for last bills under a policy without `last_bill_days`. */
@@ -40,38 +53,46 @@ function suspensionWords({ since, file, reason, imposed_by: by }) {
     by && t('person.suspended.by', { office: agencyName(by) })]);
 }
 
-/** @type {(spendable: Api.Spendable, institution: string) => string} The bill for which the amount is computed. */
-function billWords({ area: code, sources }, institution) {
-  const all = sources;
-  // An account that is kept outside pays at home, so it is not called barred.
-  const barred = all.filter(({ relation, obstacle }) => obstacle?.reason && (relation || obstacle.reason !== 'REASON_ACCOUNT_OUTSIDE'));
-  return sentences([t(institution ? 'overview.at' : 'overview.in', { area: area(code), institution }),
-    barred.length > 0 && t('overview.barred', { count: barred.length }), all.length === 0 && t('overview.nothing')]);
+/** @param {Api.Person} person True if the ledger pays from the own account. */
+export const hasBalance = person => Boolean(person.account) && !isOutside(person);
+
+/** @param {Records} records True if the ledger has anything from which the person's own bills could be paid. */
+export const mayPay = ({ person, relatives }) => hasBalance(person) || relatives.some(one => one.isDonor && isActive(one));
+
+/** @param {Records} records The bill for which the amount is computed, and what stops the own account. */
+async function billWords({ person, spendable, institution }) {
+  const own = hasBalance(person) ? spendable.sources.find(({ relation }) => !relation)?.obstacle : undefined;
+  const name = institution && await institutionName(institution);
+  return sentences([
+    spendable.refusal ? name : t(name ? 'overview.at' : 'overview.in', { area: area(spendable.area), institution: name }),
+    own?.reason && t('obstacle', { who: t('part.own'), why: obstacleWords(own) }) + t('stop'),
+  ]);
 }
 
-/** @type {(person: Api.Person, spendable: Api.Spendable, institution: string) => Element} */
-function outsideHeadline(person, spendable, institution) {
-  const hasDonors = spendable.sources.some(source => source.relation);
-  const more = t('own.outside.more', keeper(person));
-  if (!hasDonors) return answer(t('own.outside.first', keeper(person)), t('own.outside.ask'));
-  if (spendable.refusal) return answer(t('own.aid.refused', { why: ruleWords(spendable.refusal, spendable) }), more);
-  return answer(t('own.aid', { total: money(spendable.amount) }), sentences([more, billWords(spendable, institution)]));
+/** @param {Records} records What the person can spend, or else what her only relative can. */
+function leftWords(records) {
+  const { person, spendable, relatives } = records;
+  if (!mayPay(records)) {
+    const [first, second] = relatives.filter(isActive);
+    return first && !second && !first.relation.direct && t('overview.unused', { amount: money(first.relation.unused) });
+  }
+  if (spendable.refusal) return t('overview.refused', { why: ruleWords(spendable.refusal, spendable) });
+  return t(hasBalance(person) ? 'person.first' : 'own.aid', { total: money(spendable.amount) });
 }
 
-/**
- * The first sentence: what would pay a bill.
- * @param {Api.Person} person
- * @param {Api.Spendable} spendable
- * @param {string} institution
- */
-export async function headline(person, spendable, institution) {
+/** @param {Records} records The first sentence: who gives or gets, and how much is left. */
+export async function headline(records) {
+  const { person, relatives } = records;
   if (isDeceased(person)) {
     return answer(person.died_on ? t('deceased.dated', { day: person.died_on }) : t('deceased'), await estateWords(person));
   }
   if (person.suspension) return answer(t('person.suspended'), suspensionWords(person.suspension));
-  if (isOutside(person)) return outsideHeadline(person, spendable, institution);
-  if (spendable.refusal) return answer(t('overview.refused', { why: ruleWords(spendable.refusal, spendable) }), institution);
-  return answer(t('person.first', { total: money(spendable.amount) }), billWords(spendable, institution));
+  const who = [true, false].flatMap(isDonor => {
+    const side = relatives.filter(one => isActive(one) && one.isDonor === isDonor);
+    return side.length > 1 ? t(isDonor ? 'family.from.many' : 'family.to.many', { count: side.length }) : side.map(directionWords);
+  });
+  const parts = [...who.length ? who : [t(relatives.some(isProposed) ? 'family.proposed' : 'family.none')], leftWords(records)];
+  return answer(parts.filter(Boolean).join(' · '), mayPay(records) && await billWords(records));
 }
 
 /** @param {string} id A transfer of the insurance. Its balance is not in the account while it is on its way. */
@@ -85,12 +106,8 @@ async function transferWords(id) {
     isOpen && due && t(overdue.length > 0 ? 'transfer.overdue' : 'transfer.due', { due })]);
 }
 
-/**
- * What a clerk must know before she reads the figures.
- * @param {Api.Person} person
- * @param {string} asked The id that has led to the person.
- */
-export async function notices(person, asked) {
+/** @param {Records} records What a clerk must know before she reads the figures. */
+export async function notices({ person, asked }) {
   const transfer = person.transfer || person.failed_transfer;
   const lines = [
     asked.toLowerCase() !== person.person && t('person.former.asked'),
@@ -106,29 +123,29 @@ export async function notices(person, asked) {
 const unlessZero = (label, amount) => fen(amount) > 0 && [label, money(amount)];
 
 /** @param {Api.Person} person The sums of the account. Retained refunds are a part of them, so they get no sum of their own. */
-function sums({ account, returning, retained = [] }) {
+export function accountSums({ account, returning, retained = [] }) {
+  if (!account) return [];
   const frozen = [unlessZero(t('person.reserved'), account.reserved),
     ...returning.map(({ returns_at: at, amount }) => [t('overview.returning', { day: day(at) }), money(amount)]),
     unlessZero(t('person.held'), account.held)];
   const last = retained.map(one => day(one.returns_at)).sort().pop();
   const retention = last && [t('overview.retained'), t('overview.retained.until', { day: last })];
-  if (account.outside) {
-    return [[t('own.balance'), t('own.unknown')], account.uncovered && [t('person.quotas'), t('person.uncovered')], ...frozen,
-      unlessZero(t('own.returns'), account.available), retention];
-  }
-  return [[t('overview.available'), money(account.available)], ...frozen, retention,
+  if (account.outside) return [...frozen, unlessZero(t('own.returns'), account.available), retention];
+  return [...frozen, retention,
     .../** @type {const} */ (['credited', 'debited', 'paid_out']).map(key => unlessZero(t(`overview.${key}`), account[key]))];
 }
 
 /** @param {Api.Person} person */
 export function personFacts(person) {
-  const { account, insurance, retired, provisional, wallet_active: isActive } = person;
+  const { account, insurance, retired, provisional, wallet_active: hasWallet } = person;
   return facts([
     [t('person.insured'), area(person.area)],
     [t('person.insurance'), word('insurance', insurance), retired && t('person.retired'), provisional && t('person.provisional')],
     [t('person.status'), word('insured', person.status)],
-    [t('person.wallet'), t(isActive ? 'person.open' : 'person.closed')],
+    [t('person.wallet'), t(hasWallet ? 'person.open' : 'person.closed')],
     account && account.area !== person.area && [t('own.area'), area(account.area)],
-    ...account ? sums(person) : [],
+    isOutside(person) && [t('own.balance'), t('own.unknown', keeper(person))],
+    hasBalance(person) && [t('overview.available'), money(account.available)],
+    account?.uncovered && [t('person.quotas'), t('person.uncovered')],
   ]);
 }

@@ -1,6 +1,5 @@
 // Tells where a text leads that somebody types or pastes: to provinces, a month, a payment or a person.
 import { areas } from './areas.js';
-import { site } from './parts.js';
 import { placeOf, places } from './provinces.js';
 import { now } from './server.js';
 import { amountOf, plain } from './typed.js';
@@ -31,8 +30,6 @@ const MONTHS = [/(?<!\d)(?:(20\d\d) ?年 ?)?(\d\d?) ?月份?/, /(?<![\w./-])(20\
 const DAYS = [/^(20\d\d)[年/.-](\d\d?)[月/.-](\d\d?)日?(?: [\d:]+)?$/, /^()(\d\d?)月(\d\d?)日?$/];
 /** The number of an identity card, with its date of birth. It must get into no address. */
 const IDENTITY = /(?<![a-z\d])\d{6}(?:(?:19|20)\d\d[01]\d[0-3]\d{4}[\dx]|\d\d[01]\d[0-3]\d{4})(?![a-z\d])/;
-/** The same with a digit or two too few or too many. The desk invites such numbers, so it must not seek them as references. */
-const MISTYPED = /^(?!20)\d{5,7}(?:19|20)\d{7,10}[\dx]$/i;
 /** True also for a number in groups, and for one that a reader has read twice. */
 export const isCard = text => [plain(text), plain(text).replace(/ /g, '').replace(/^(\d{6})-(\d{8})-/, '$1$2').replace(/^(\w{18})\1+$/, '$1')]
   .some(form => IDENTITY.test(form.toLowerCase()));
@@ -121,10 +118,6 @@ export function target(text) {
 
 /** Goes where a text leads. Returns what to say if it leads nowhere. */
 export function follow(text) {
-  if (site.findCard && (isCard(text) || MISTYPED.test(plain(text).replace(/ /g, '')))) {
-    site.findCard(text);
-    return '';
-  }
   const found = target(text);
   if (found && found.href) location.hash = found.href;
   if (found) return found.href ? '' : found.word;

@@ -126,14 +126,15 @@ after(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** @type {(name: string, address: string) => Promise<string>} The text of a page in Chinese. `name` is that of its pictures. */
+/** @type {(name: string, address: string) => Promise<string>} The text of a page in Chinese, with a person's details. `name` is that of its pictures. */
 async function read(name, address) {
   const texts = [];
   for (const lang of PICTURES ? ['zh', 'en'] : ['zh']) {
     const { page, visit, text, wrong, close } = await open(site, { lang });
     await visit(address);
-    texts.push(await text('main'));
     if (PICTURES) await page.screenshot({ path: `${PICTURES}/${name}-${lang}.png`, fullPage: true });
+    for (const summary of await page.locator('.person summary').all()) await summary.click();
+    texts.push(await text('main'));
     await close();
     assert.deepEqual(wrong, []);
   }
@@ -153,8 +154,9 @@ test('an account that its province keeps has no balance', async () => {
   const page = await read('outside', `person/${DAUGHTER}`);
   const printed = ['overview', 'person', 'balances'].map(what => gongji('query', what, DAUGHTER));
   for (const text of [page, ...printed]) assert.doesNotMatch(text, BALANCE);
-  allSay([page, ...printed], '由本省记账，账本不掌握', '待退回本省账簿');
-  for (const text of [page, printed[0]]) assert.match(text, /^本人账户由..记账，余额以该省医保平台为准/);
+  allSay(printed, '由本省记账，账本不掌握', '待退回本省账簿');
+  assert.match(printed[0], /^本人账户由..记账，余额以该省医保平台为准/);
+  assert.match(page, /^共济给父母 · 剩余额度 700\.00 元[^]*账户余额\s+请在江苏医保系统查询/);
   const { account } = JSON.parse(gongji('query', 'person', DAUGHTER, '-o', 'json')).person;
   // The recall has freed 4000.00, and the recovery has returned 100.00 to the balance.
   assert.equal(account.available, '4100.00', 'programs get the fields of the API');
@@ -162,18 +164,17 @@ test('an account that its province keeps has no balance', async () => {
 
 test('with such an account, the first line counts only the money of relatives, and says so', async () => {
   const texts = [await read('outside-with-aid', `person/${MOTHER}`), gongji('query', 'overview', MOTHER)];
-  for (const text of texts) {
-    assert.match(text, /^.*亲属共济.*可用 250\.00 元\s+本人账户由..记账/);
-    assert.doesNotMatch(text, BALANCE);
-  }
-  allSay(texts, '本人账户未经本账本支付');
-  allSay([texts[1]], '另有 200.00 元在账本之外支付');
+  assert.match(texts[0], /^由子女共济 · 本人可用额度 250\.00 元[^]*本人账户未参与本笔结算/);
+  assert.match(texts[1], /^.*亲属共济.*可用 250\.00 元\s+本人账户由..记账/);
+  for (const text of texts) assert.doesNotMatch(text, BALANCE);
+  allSay([texts[1]], '本人账户未经本账本支付', '另有 200.00 元在账本之外支付');
 });
 
 test('a payment behind a gateway is the rest of its bill, and does not call the own account empty', async () => {
   const page = await read('gateway', `payment/${gatewayPayment}`), printed = gongji('query', 'payment', gatewayPayment);
-  assert.match(page, /^账本之外支付 200\.00 元；其余 430\.00 元，其中 400\.00 元由郑州的子女支付/);
-  allSay([page, printed], '账本之外支付', '本人账户未经本账本支付');
+  assert.match(page, /^其他渠道支付 200\.00 元；其余 430\.00 元，其中 400\.00 元由郑州的子女支付/);
+  allSay([page], '本人账户未参与本笔结算');
+  allSay([printed], '账本之外支付', '本人账户未经本账本支付');
   assert.doesNotMatch(page + printed, /无可用余额|个人账户支付/);
 });
 
@@ -193,7 +194,7 @@ test('a recovery names its agency and its case, and what was reversed does not c
 test('the page of somebody who has died promises the last bill that the ledger pays', async () => {
   const texts = [await read('dead', `person/${UNCLE}`), gongji('query', 'overview', UNCLE)];
   allSay(texts, '已登记死亡，死亡日期 2026-11-03', '可由本人账户结算至 2026-12-03');
-  for (const text of texts) assert.doesNotMatch(text, /扣款顺序/, 'a refused bill has no amounts');
+  for (const text of texts) assert.doesNotMatch(text, /扣款顺序|顺位/, 'a refused bill has no amounts');
   const bill = hospital('settle', { beneficiary: UNCLE, institution: HOSPITAL, amount: '700.00', treated_on: '2026-11-03' });
   // A forecast would get a request id of this machine's time, and not of the ledger's.
   const time = NOON.toString(16).padStart(12, '0'), request_id = `${time.slice(0, 8)}-${time.slice(8)}-7000-8000-000000000000`;
@@ -210,8 +211,10 @@ test('a death that was revoked does not read as a death', async () => {
 });
 
 test('a former id, quota that was taken back, and what waits for others are shown', async () => {
-  allSay([await read('former', `person/${FORMER}`)], '所查编号为曾用编号', `曾用参保人编号\n\n${FORMER}`, '累计设置 5,000.00，已支付 200.00，已退回共济人 4,000.00，仍冻结 100.00',
-    '1 笔共济申请待本省落实', '前未落实则失效', '待共济人接受', '本人实付 200.00');
+  const page = await read('former', `person/${FORMER}`);
+  allSay([page], '所查编号为曾用编号', `曾用参保人编号\n${FORMER}`, '另有 100.00 元尚未解冻', '1 笔额度申请待参保地确认', '前未确认则失效', '待共济人接受',
+    '本人实付 200.00');
+  assert.match(page, /5,000\.00\s+200\.00\s+4,000\.00\s+700\.00/);
   assert.match(gongji('query', 'relations', DAUGHTER), /已退回 +申请失效时间 +待落实的共济申请[^]* 4000\.00/);
 });
 

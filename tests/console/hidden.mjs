@@ -7,8 +7,7 @@ export const HIDDEN_PATHS = {
   'The page of a person has these records from its lists.':
     '/v1/persons/{person}/balances /v1/persons/{person}/payments /v1/applications/{application} /v1/areas/{area}/bookings/{reference}',
   'Only the policy of the pilot has offers. A relation says how many wait.': '/v1/offers/{offer}',
-  'They are settings of the scheme, for `gongji query`. The pages show their effect as reasons.': `/v1/institutions/{institution}
-    /v1/provinces/{province}/institutions
+  'They are settings of the scheme, for `gongji query`. The pages show their effect as reasons.': `/v1/provinces/{province}/institutions
     /v1/provinces/{province} /v1/areas/{area} /v1/areas/{area}/tariffs/{premium}/{year} /v1/calendars/{year}`,
   'They are whole books, which commands write into files and compare.': `/v1/institutions/{institution}/days/{day}
     /v1/areas/{area}/days/{day} /v1/months/{month}/movements /v1/statistics/{until} /v1/areas/{area}/accounts
@@ -21,7 +20,7 @@ export const HIDDEN_PATHS = {
 export const HIDDEN_FIELDS = {
   'A page names one log index and the time of the node, and not those of each answer.': `ReplyHeader.node,ledger_time,restored_at,lost_after
     GetPersonResponse.header GetRelationResponse.header GetRefundResponse.header GetCaseResponse.header GetPolicyResponse.header
-    GetFundResponse.header GetPeriodResponse.header ListBillsResponse.header ListRelationsResponse.header
+    GetInstitutionResponse.header GetFundResponse.header GetPeriodResponse.header ListBillsResponse.header ListRelationsResponse.header
     ListGrantsResponse.header ListApplicationsResponse.header ListBookingsResponse.header ListPositionsResponse.header
     ListClearingResponse.header ListObligationsResponse.header`,
   'The page has asked by it, or is about it.': `Spendable.person Booking.person Case.case,person Fund.province,month
@@ -34,10 +33,12 @@ export const HIDDEN_FIELDS = {
   'The list of what was added to quotas has these times.': 'Account.raised_on,raises Relation.raised_at',
   'The desk names a clerk with it.': 'Grant.decision',
   'Retained money is a part of other sums, so the page names only the day on which it is free.': 'RetainedMoney.relation,amount',
-  "The relation's own record, and its money, say the same.": 'RelationMoney.unused Relation.returned BillPayer.relation',
+  "The relation's own record, and its money, say the same.": 'RelationMoney.unused Relation.limit,used,held,returned BillPayer.relation',
   'The pages name the area into which an office was merged. `gongji query person` has the office.': 'Person.office Account.office',
   'With them, `gongji reenter` decides whether a restore has lost a bill.': 'FindPaymentResponse.lost_after,may_be_lost',
   'With it, `gongji load conflicts` tells an outdated row.': 'Person.moved_at',
+  'A page takes only the name of an institution.': 'Institution.institution,kind,area,wallet_open,suspension,successor,predecessors',
+  'A clerk asks what a bill is now, and not how often it was changed.': 'BillRecord.revision',
   'Its reference finds a booking.': 'Booking.area,position',
   'The use, the reasons for cash and the steps of the payment say the same.':
     'Payment.premium,own_skipped,reason_text,reinstated RefundRecord.partial RefundPart.quota',

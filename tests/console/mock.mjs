@@ -37,6 +37,9 @@ export const scenes = {
   hospital: () => ({ names: ['institution/H41010000001'], forbidden: { code: 403, paths: /^\/v1\/cluster/ } }),
 };
 
+/** The hospital has no name, as in a ledger whose province has not loaded any. */
+const INSTITUTIONS = { P41010000007: 'Kangle' };
+
 /** Answers a path below `/v1/`. Returns null if there is no such record. */
 function answer(scene, [kind, ...rest], query) {
   const [id, part, reference] = rest,
@@ -77,7 +80,7 @@ function answer(scene, [kind, ...rest], query) {
             header: header(),
             payments: payments.filter(one => one.institution === id && [one.reference, one.bill].includes(reference)),
           }
-        : null;
+        : one('institution', { institution: id, name: INSTITUTIONS[id] });
     case 'provinces':
       return part === 'fund' ? fund(id, query.get('month')) : null;
     case 'months':

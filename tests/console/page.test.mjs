@@ -98,12 +98,12 @@ scene('the latest payments and their people are a click away', 'payment', {}, as
 
 scene("a donor's page says what stops her quota where her relative lives", `person/${KEPT}`, {}, async ({ text }) => {
   assert.match(await text('.records'), /当前不能使用：统筹区未开通跨省共济/);
-  assert.match(await text('ol.order'), /本月已用 45\.00，每笔上限 300\.00，每月上限 900\.00/);
+  assert.match(await text('.family >> nth=0'), /本月已用 45\.00，每笔上限 300\.00，每月上限 900\.00/);
 });
 
 scene("a person's page says what is under way, and by whose decision", `person/${MOVING}`, {}, async ({ visit, text }) => {
   assert.match(await text('.notices'), /郑州 → 深圳）：余额已转出。转移金额 812\.00 元。有步骤已超期[^]*共济关系正在解除/);
-  assert.doesNotMatch(await text('ol.order'), /0\.00/, 'a bill that would be refused has no amounts');
+  assert.doesNotMatch(await text('main'), /可用 0\.00/, 'a bill that would be refused has no amounts');
   await visit(`person/${SUSPENDED}`);
   assert.match(await text('.answer p'), /冒名就医，案号 JC-2026-4。由河南省级经办机构决定/);
   await visit(`person/${DEAD}`);

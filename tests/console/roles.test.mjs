@@ -195,12 +195,12 @@ for (const [role, tabs] of Object.entries(ROLES)) {
 test("the father's page promises nothing that a counter would not give, and says why he paid cash", () =>
   as('province/41', async ({ page, visit, text, title }) => {
     await visit(`person/${FATHER}`);
-    assert.equal(await title(), '0.00 yuan can be spent now');
-    assert.match(await text('ol.order'), /0\.00\s+The account is frozen[^]*0\.00\s+There is no quota/);
+    assert.equal(await title(), 'Gets from 2 relatives · 0.00 yuan can be spent now');
+    assert.match(await text('.family >> nth=0'), /The account is frozen[^]*0\.00 can be spent now[^]*There is no quota/);
     const why = await text('.list tbody tr >> nth=0');
     for (const reason of ['Child: The account is frozen', 'Sibling: There is no quota', `Child: The relation ended on ${dayAt(SECOND)}`])
       assert.ok(why.includes(reason), why);
-    assert.match(await text('.records'), /Ended relations, as beneficiary[^]*\(by the donor\)/);
+    assert.match(await text('.records'), /Ended relations[^]*\(by the donor\)/);
     await page.getByLabel('For a bill of this institution').fill('H41010000009');
     await page.keyboard.press('Enter');
     await page.getByText('No bill can be paid now. The institution is not registered').waitFor();
@@ -209,8 +209,9 @@ test("the father's page promises nothing that a counter would not give, and says
 test("the daughter's page says where her money went, and the trail who has looked", () =>
   as('agency/320500', async ({ page, visit, text, title }) => {
     await visit(`person/${DAUGHTER}`);
-    assert.equal(await title(), '4,418.50 yuan can be spent now');
-    assert.match(await text('.records'), /Paid for relatives[^]*31\.50[^]*400\.00\s+–\s+Settled[^]*−150\.00[^]*\+5,000\.00/);
+    assert.equal(await title(), 'No relative is bound · 4,418.50 yuan can be spent now');
+    await page.locator('.earlier summary').click();
+    assert.match(await text('main'), /Paid for relatives[^]*31\.50[^]*400\.00\s+–\s+Settled[^]*−150\.00[^]*\+5,000\.00/);
     assert.match(gongji(['trail', path('data')]), new RegExp(`^(?=.*"agency/320500, certificate \\w+").*look at person ${DAUGHTER}`, 'm'));
     await visit(`payment/${aided}`);
     assert.equal(await title(), '650.00 yuan were paid for a relative');

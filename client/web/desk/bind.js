@@ -1,6 +1,7 @@
 // Binds a relative, also one who is new to the ledger.
 import { area, areas } from '../areas.js';
 import { h } from '../dom.js';
+import { placeOf } from '../provinces.js';
 import { plain } from '../typed.js';
 import { inverse, t } from '../words.js';
 import { me } from './api.js';
@@ -14,14 +15,28 @@ import { isInsured } from './tasks.js';
 
 const KINSHIPS = ['PARENT', 'SPOUSE', 'CHILD', 'SIBLING', 'PATERNAL_GRANDPARENT', 'MATERNAL_GRANDPARENT', 'SONS_CHILD', 'DAUGHTERS_CHILD'];
 
-/** @type {(name: string, value?: string) => Field} The ledger knows which areas exist. The built-in names only help with typing. */
-function areaField(name, value) {
-  const field = textField({ name, label: t('bind.area'), hint: t('bind.area.hint'), value, attributes: { class: 'short', list: name },
-    parse(text) {
-      if (!/^\d{6}$/.test(plain(text))) throw new Mistake(name, t('bind.area.hint'));
-      return plain(text);
+/** @param {string} name Without what people add or leave out: 河南省郑州市 is 河南郑州. */
+const bare = name => plain(name).toLowerCase().replace(/[ ,]|省|市|地区/g, '');
+
+/** @param {string} text The codes of the areas that it can mean, by their digits or their names in either language. */
+function areasNamed(text) {
+  const digits = /(?:^|\D)(\d{6})$/.exec(plain(text));
+  if (digits) return [digits[1]];
+  return [...areas].filter(([code, { zh, en }]) => {
+    const province = placeOf(code);
+    return [zh, en, province?.zh + zh, en + province?.en].map(bare).includes(bare(text));
+  }).map(([code]) => code);
+}
+
+/** @type {(name: string, code?: string) => Field} The ledger knows which areas exist. The built-in names only help with typing. */
+function areaField(name, code) {
+  const field = textField({ name, label: t('bind.area'), hint: t('bind.area.hint'), value: code && area(code),
+    attributes: { class: 'short', list: name }, parse(text) {
+      const found = areasNamed(text);
+      if (found.length !== 1) throw new Mistake(name, t('bind.area.unknown'));
+      return found[0];
     } });
-  field.element.append(h('datalist', { id: name }, [...areas.keys()].map(code => h('option', { value: code }, area(code)))));
+  field.element.append(h('datalist', { id: name }, [...areas.keys()].map(one => h('option', { value: area(one) }, one))));
   return field;
 }
 

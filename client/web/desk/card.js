@@ -3,7 +3,7 @@ import { h } from '../dom.js';
 import { Problem } from '../server.js';
 import { isPerson } from '../target.js';
 import { plain } from '../typed.js';
-import { short, t } from '../words.js';
+import { t } from '../words.js';
 import { identify, masks, me } from './api.js';
 import { checkField, Mistake, selectField, textField } from './fields.js';
 import { troubleWords } from './refusals.js';
@@ -22,9 +22,10 @@ export const maskOf = person => masks.get(person) || '';
 /** @param {string} person The year of birth in the identity card's number by which a person was found. Zero if there was none. */
 export const birthYearOf = person => birthYears.get(person) || 0;
 
-/** @type {(page: Element, person?: string) => Element} Puts the masked number, or else the id, into the headline. */
-export function withOwner(page, person) {
-  if (person) page.querySelector('h1')?.append(' ', h('span.whose', maskOf(person) || short(person)));
+/** @type {(page: Element, persons?: string[]) => Element} Puts the first card that is known into the headline. */
+export function withOwner(page, persons = []) {
+  const mask = persons.map(maskOf).find(Boolean);
+  if (mask) page.querySelector('h1')?.append(' ', h('span.whose', mask));
   return page;
 }
 

@@ -14,7 +14,7 @@ import { weServe, served } from './tasks.js';
 /** @typedef {import('./explain.js').Explanation} Explanation */
 /** @typedef {(fields: import('./steps.js').Fields, step: Step, item: Item) => Explanation | Promise<Explanation>} Explainer */
 
-/** @typedef {Pick<Api.Relation, 'relation'|'donor'|'beneficiary'|'kinship'>} Parties */
+/** @typedef {Pick<Api.Relation, 'relation'|'donor'|'beneficiary'|'kinship'> & {donor_area?: string, beneficiary_area?: string}} Parties */
 
 /** A slip is shown without the link to the next task if the ledger needs longer than this. */
 const PATIENCE_MS = 3000;
@@ -22,8 +22,8 @@ const PATIENCE_MS = 3000;
 /** @type {(item: Item, relation: string) => Parties} */
 const relationOf = (item, relation) => /** @type {Parties} */ ({ ...particularsOf(item, relation), relation });
 
-/** @type {(item: Item, term: string, id?: string) => any[]|false} */
-export const personRow = ({ masks }, term, id) => !!id && [t(term), masks[id] && h('b.mask', masks[id]), ' ', h('code', id)];
+/** @type {(item: Item, term: string, id?: string) => any[]|false} The id stands there only if nobody has shown a card. */
+export const personRow = ({ masks }, term, id) => !!id && [t(term), masks[id] ? h('b', masks[id]) : h('code', id)];
 /** @type {(term: string, amount: string) => any[]} */
 export const amountRow = (term, amount) => [term, h('b', t('fact.yuan', { amount: money(amount) }))];
 /** @param {{file?: string}} fields */
@@ -31,11 +31,22 @@ export const fileRow = ({ file }) => !!file && [t('form.file'), file];
 /** @param {string} id */
 const pageOf = id => ({ href: `#/person/${id}`, label: t('next.person') });
 
+/** @type {(item: Item, relation: Parties, party: 'donor'|'beneficiary') => any[]|false} A relative without a card is named by the kinship. */
+function partyRow(item, relation, party) {
+  const other = party === 'donor' ? 'beneficiary' : 'donor';
+  const code = relation[`${party}_area`];
+  const kin = () => party === 'donor' ? donorOf(relation) : word('kin', relation.kinship);
+  const row = !item.masks[relation[party]] && item.masks[relation[other]]
+    ? [t(`fact.${party}`), t('fact.relative', { party: t(`party.${other}`), kin: kin() })]
+    : personRow(item, `fact.${party}`, relation[party]);
+  return row && [...row, code && [' ', h('span.marks', area(code))]];
+}
+
 /** @type {(item: Item, relation: Parties) => {facts: Explanation['facts'], persons: string[]}} What every item about a relation has. */
-const about = (item, { relation, donor, beneficiary, kinship }) => ({
-  facts: [personRow(item, 'fact.donor', donor), personRow(item, 'fact.beneficiary', beneficiary),
-    !!kinship && [t('fact.kinship'), t('fact.kinship.is', { kin: word('kin', kinship) })], !!relation && [t('fact.relation'), relation]],
-  persons: [donor, beneficiary].filter(Boolean),
+const about = (item, relation) => ({
+  facts: [partyRow(item, relation, 'donor'), partyRow(item, relation, 'beneficiary'),
+    !!relation.kinship && [t('fact.kinship'), t('fact.kinship.is', { kin: word('kin', relation.kinship) })]],
+  persons: [relation.donor, relation.beneficiary].filter(Boolean),
 });
 
 /** @type {(relation: Parties) => Explanation['back']} The page of the party who is at the counter, or else the donor's. */
@@ -63,14 +74,16 @@ async function binding(fields, step, item) {
   const isActive = eventsOf(step, 'relation_accepted').length > 0, isBound = isDone(step.result);
   // A forecast's ids are not those that the ledger will give.
   const relation = { ...fields, relation: isBound ? eventsOf(step, 'relation_proposed')[0]?.relation : '' };
-  const enrolled = eventsOf(step, 'person_enrolled').map(one => ({ insurance: word('insurance', one.insurance), area: area(one.area),
-    party: t(one.person === fields.donor ? 'fact.donor' : 'fact.beneficiary').toLowerCase() }));
+  /** @param {{person: string}} event */
+  const partyOf = ({ person }) => t(person === fields.donor ? 'party.donor' : 'party.beneficiary');
+  const enrolled = eventsOf(step, 'person_enrolled')
+    .map(one => ({ insurance: word('insurance', one.insurance), area: area(one.area), party: partyOf(one) }));
   return {
     ...about(item, relation), back: partyPage(fields), next: await quotaNext(relation, isBound && isActive),
     will: [isReversed(fields) && warning('will.bind.reversed'),
       t(isActive ? 'will.bind' : 'will.propose'), isActive && served.person === fields.beneficiary && t('will.bind.consent'),
       ...enrolled.map(values => t('will.enrol', values)),
-      eventsOf(step, 'wallet_activated').length > 0 && t('will.wallets'), isActive && t('will.bind.quota')],
+      ...eventsOf(step, 'wallet_activated').map(one => t('will.wallet.of', { party: partyOf(one) })), isActive && t('will.bind.quota')],
     headline: t(isActive ? 'did.bind' : 'did.propose'),
     notes: [t(isActive ? 'will.bind.quota' : 'did.propose.note'), ...enrolled.map(values => t('did.enrol', values))],
   };
@@ -135,7 +148,7 @@ function returns(step) {
     ...eventsOf(step, 'return_delayed').map(({ relation, amount, returns_at: at }) => ({ kind: 'later', relation, amount, time: day(at) })),
   ].filter(({ amount }) => fen(amount) > 0);
   /** @param {string} relation */
-  const which = relation => released.length > 1 ? t('returns.of', { relation }) : '';
+  const which = relation => released.length > 1 ? t('returns.of', { number: released.findIndex(one => one.relation === relation) + 1 }) : '';
   return {
     will: parts.map(({ kind, relation, amount, time }) => which(relation) + t(`returns.${kind}`, { amount: money(amount), time })),
     facts: parts.map(({ kind, relation, amount, time }) =>
@@ -166,7 +179,7 @@ function premium(fields, step, item) {
   const [paid] = eventsOf(step, 'settled'), cash = { amount: money(paid?.cash || '0.00') }, hasCash = !!paid && fen(paid.cash) > 0;
   const legs = (paid?.legs || []).map(leg => {
     const relation = relationOf(item, leg.relation), donor = donorOf(relation.kinship && relation);
-    return amountRow(`${t('fact.aid', { donor })} ${relation.donor ? short(relation.donor) : leg.relation}`, leg.amount);
+    return amountRow(`${t('fact.aid', { donor })} ${item.masks[relation.donor] || ''}`, leg.amount);
   });
   return {
     persons: [fields.beneficiary], back: pageOf(fields.beneficiary),
@@ -221,12 +234,13 @@ function parting(fields, step, item) {
 }
 
 /** @param {Item} item */
-function subject({ steps, masks }) {
-  const { person, donor, beneficiary, id, relation, offer, amount } = fieldsOf(steps[0]), who = person || donor || beneficiary || id;
-  const { file } = fieldsOf(steps[steps.length - 1]);
-  return [who ? `${t('fact.person')} ${maskOf(who) || short(who)}` : relation ? `${t('overview.relation')} ${relation}` : offer,
-    ...Object.keys(masks).filter(other => other !== who).map(maskOf),
-    amount && t('fact.yuan', { amount: money(amount) }), file && `${t('form.file')} ${file}`].filter(Boolean).join(t('comma'));
+function subject(item) {
+  const { person, donor, beneficiary, id, relation, offer, amount } = fieldsOf(item.steps[0]);
+  const { file } = fieldsOf(item.steps[item.steps.length - 1]);
+  const who = person || donor || beneficiary || id || particularsOf(item, relation).donor;
+  const cards = [...new Set([who, ...Object.keys(item.masks)])].map(maskOf).filter(Boolean);
+  const names = cards.length ? cards : [who ? `${t('fact.person')} ${short(who)}` : relation || offer];
+  return [...names, amount && t('fact.yuan', { amount: money(amount) }), file && `${t('form.file')} ${file}`].filter(Boolean).join(t('comma'));
 }
 
 /** @type {Record<string, Explainer>} */

@@ -24,7 +24,9 @@ function showMistakes(form, mistakes) {
     error.replaceChildren(message, ...link ? [' ', link] : []);
     const own = field ? controls(field) : [];
     own.forEach(control => control.setAttribute('aria-invalid', 'true'));
-    (own.find(control => control.checked) || own[0] || error).focus();
+    (own.find(control => control.checked) || own[0] || error).focus({ preventScroll: true });
+    // The focus alone would show the control, but neither the words below it nor the fields that belong to it.
+    (error.closest('.group') || field || error).scrollIntoView({ block: 'nearest' });
   }
 }
 

@@ -4,7 +4,7 @@ import { answer, facts, section } from '../parts.js';
 import { Problem } from '../server.js';
 import { second, t } from '../words.js';
 import { forecastAgain, itemOf, me, worksAs } from './api.js';
-import { cardField, withOwner } from './card.js';
+import { cardField, maskOf, withOwner } from './card.js';
 import { explain, preview, titleOf } from './explain.js';
 import { Mistake, noteField } from './fields.js';
 import { mistakeOf, plainForm } from './form.js';
@@ -114,7 +114,7 @@ function comparison(persons) {
   const form = plainForm({ key: 'compare', fields: [cardField({ name: 'card', label: t('card.number') })],
     end: h('p.buttons', h('button', t('item.compare')), verdict), changed: () => put(verdict, ''), submit({ card }) {
       if (!persons.includes(card)) throw new Mistake('card', t('item.compare.no'));
-      put(verdict, t('item.compare.yes', { id: card.slice(0, 8) }));
+      put(verdict, t('item.compare.yes', { card: maskOf(card) }));
     } });
   return section(t('item.compare.title'), form);
 }
@@ -152,12 +152,12 @@ function onward(item, words) {
 
 /** @type {(item: Item, words: Explanation, isFresh: boolean) => any[]} */
 function body(item, words, isFresh) {
-  if (hasSlip(item)) return [h('div.paper', onward(item, words), slip(item, words), exactly(item))];
+  if (hasSlip(item)) return [h('div.paper', onward(item, words), slip(item, words), exactly(item, words))];
   const mayCompare = item.may.includes('approve') && me.has_person_key && words.persons;
   const aside = h('aside', section(t('item.record'), record(item)), mayCompare && comparison(mayCompare));
   if (isUnsent(item)) return [h('div.paper', review(item, words, isFresh), onward(item, words)), aside];
   return [h('div.paper', onward(item, words), h('div.preview', h('h2', t('item.asked')), facts(words.facts), words.details),
-    exactly(item)), aside];
+    exactly(item, words)), aside];
 }
 
 /** @type {import('../frame.js').Page} */
@@ -171,6 +171,6 @@ export async function itemPage([id = ''], frame) {
   const refusal = refusedOrders.has(id) && mistakeOf(refusedOrders.get(id));
   refusedOrders.delete(id);
   if (isUnsent(item) || ['unknown', 'applied', 'lost'].includes(item.state) || item.state === 'done' && words.isPending) watch(item, words, frame);
-  return h(hasSlip(item) ? 'div.item.printable' : 'div.item', { 'data-stage': item.state }, withOwner(headline(item, words), words.persons?.[0]),
+  return h(hasSlip(item) ? 'div.item.printable' : 'div.item', { 'data-stage': item.state }, withOwner(headline(item, words), words.persons),
     refusal && h('p.error.foot', { role: 'alert' }, refusal.message, ' ', refusal.link), body(item, words, !!fresh));
 }

@@ -5,7 +5,8 @@ import { answer, site } from '../parts.js';
 import { meet } from '../server.js';
 import { catalogues, t } from '../words.js';
 import { askWho, me, worksAs } from './api.js';
-import { counterPage, findCard } from './counter.js';
+import { maskOf } from './card.js';
+import { counterPage } from './counter.js';
 import { officeName, senderOf } from './names.js';
 import { troubleWords } from './refusals.js';
 import * as search from './search.js';
@@ -31,6 +32,7 @@ const pages = {
   risks: () => import('./risks.js').then(found => withLedger(found.risksPage)),
   other: () => import('./other.js').then(found => withLedger(found.otherPage)),
   settings: () => import('./settings.js').then(found => withLedger(found.settingsPage)),
+  found: () => import('./found.js').then(found => found.foundPage),
   item: () => import('./item.js').then(found => found.itemPage),
   person: () => import('./person.js').then(found => withLedger(found.deskPersonPage)),
   payment: () => import('./measures.js').then(found => withLedger(found.deskPaymentPage)),
@@ -107,7 +109,7 @@ addEventListener('click', event => {
   if (tab?.getAttribute('href') === location.hash) dispatchEvent(new HashChangeEvent('hashchange'));
 });
 catalogues.push('./desk/', './desk/month-', './desk/office-');
-Object.assign(site, { hasCommands: false, findCard, senderOf });
+Object.assign(site, { hasCommands: false, follow: search.follow, maskOf, senderOf });
 setInterval(() => me.login && !document.hidden && refreshWho(), COUNT_MS);
 start({ pages, tabs, isOpen, home, trouble, shown, status: () => h('span.who', name, post),
   reader: async () => search, meet: () => (me.login ? Promise.resolve() : askWho()).then(showWho) });

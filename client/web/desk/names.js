@@ -23,7 +23,10 @@ export function staffName(name) {
 /** @param {string} id A line that names the clerk and the approver of a decision, as soon as the ledger has said who they are. */
 export function senderOf(id) {
   const line = h('p.muted');
-  get(`/v1/decisions/${id}`).then(({ decision: { sender: { name, staff, approver } } }) => put(line,
-    [`${t('slip.maker')} ${staff || staffName(name)}`, approver && `${t('slip.checker')} ${approver}`].filter(Boolean).join(t('comma'))), () => {});
+  get(`/v1/decisions/${id}`).then(({ decision: { sender: { name, staff, approver } } }) => {
+    const clerk = staff || name.startsWith('staff/') && staffName(name);
+    const words = [clerk ? `${t('slip.maker')} ${clerk}` : t('desk.automatic'), approver && `${t('slip.checker')} ${approver}`];
+    put(line, words.filter(Boolean).join(t('comma')));
+  }, () => {});
   return line;
 }

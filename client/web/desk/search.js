@@ -1,22 +1,39 @@
-// The search at the top of the desk. It takes ids, and treats all else as a document, which must get into no address.
-import { isCard, isPerson } from '../target.js';
+// The desk's one search: for cards, bills, items and cases. The number of a document must get into no address.
+import { isCard, isInstitution, isPerson } from '../target.js';
 import { plain } from '../typed.js';
 import { t } from '../words.js';
 import { itemOf } from './api.js';
 import { findCard } from './counter.js';
 import { go } from './orders.js';
 
+/** The number of an identity card with a digit or two too few or too many. */
+const MISTYPED = /^(?!20)\d{5,7}(?:19|20)\d{7,10}[\dx]$/i;
+/** The forms of birth certificates, passports, permits and damaged cards. Some bills have them, too. */
+const DOCUMENT = /^([a-z]{1,3}\d{7,12}|\d{14,19}x?)$/i;
+
+/** What was searched for last. It is only in memory. */
+export const sought = { text: '' };
+
+/** @param {string} text Without what people type between the groups of a number. */
+const joined = text => plain(text).replace(/[ -]/g, '');
+
+/** @param {string} text True if only the clerk can tell whether it names a person or a bill. */
+export const mayBeDocument = text => DOCUMENT.test(joined(text)) && !isInstitution(text.toUpperCase());
+
 /** What the search says while somebody types. */
 export const target = () => null;
 
 /** @param {string} typed Goes where it leads. Returns what to say if it leads nowhere. */
 export function follow(typed) {
-  const text = plain(typed).toLowerCase();
+  const text = plain(typed), id = text.toLowerCase();
   if (!/\d/.test(text)) return t('search.examples');
   // The ids of items and of persons look alike.
-  if (isPerson(text)) itemOf(text).then(() => go(`#/item/${text}`), () => go(`#/person/${text}`));
-  else if (/^\d{1,15}-\d{1,4}$/.test(text) && !isCard(text.replace('-', ''))) go(`#/payment/${text}`);
-  else findCard(typed);
+  if (isPerson(id)) itemOf(id).then(() => go(`#/item/${id}`), () => go(`#/person/${id}`));
+  else if (isCard(text) || isCard(joined(text)) || MISTYPED.test(joined(text))) findCard(typed);
+  else {
+    sought.text = text;
+    go('#/found');
+  }
   return '';
 }
 

@@ -1,18 +1,20 @@
 // What the tasks on a person's page share: who may do them, and how a relation is chosen.
 import { h } from '../dom.js';
-import { donorOf, money, short, t, word } from '../words.js';
+import { directionWords, isActive, marksOf } from '../relatives.js';
+import { money, t } from '../words.js';
 import { me } from './api.js';
-import { cardField, maskOf } from './card.js';
+import { cardField } from './card.js';
 import { choiceField, Mistake } from './fields.js';
 
-/** @typedef {{id: string, person: ?Api.Person, relations: Api.Relation[]}} Subject `person` is null if the ledger shows none. */
+/** @typedef {import('../relatives.js').Relative} Relative */
+/** @typedef {{id: string, person: ?Api.Person, relatives: Relative[]}} Subject `person` is null if the ledger shows none. */
 /** @typedef {Omit<import('./work.js').Work, 'key'|'title'>} Work */
 /**
  * Something that a clerk does for a person. Its name is the text `task.NAME`.
  * @typedef {Object} Task
  * @property {(subject: Subject) => boolean} applies
- * @property {(relation: Api.Relation, subject: Subject) => boolean} [fits] The relations that it is for, if it needs one.
- * @property {(subject: Subject, chosen?: string) => Work | Promise<Work>} work The subject has only the fitting relations.
+ * @property {(relative: Relative, subject: Subject) => boolean} [fits] The relatives that it is for, if it needs one.
+ * @property {(subject: Subject, chosen?: string) => Work | Promise<Work>} work The subject has only the fitting relatives.
  * @property {boolean} [isRare] Its button stands back.
  */
 
@@ -31,16 +33,11 @@ export const isDead = ({ person }) => person?.status === 'INSURANCE_STATUS_DECEA
 /** @param {Subject} subject True for a living person whom the clerk's office insures. */
 export const isInsured = subject => weServe(subject.person) && !isDead(subject);
 
-/** @type {(relation: Api.Relation, person: string) => string} */
-const otherParty = ({ donor, beneficiary }, person) => donor === person ? beneficiary : donor;
-
-/** @type {(relation: Api.Relation, person: string) => import('./fields.js').Option} */
-function relationOption(relation, person) {
-  const gives = relation.donor === person, other = otherParty(relation, person);
-  const title = gives ? t('overview.to', { kin: word('kin', relation.kinship) }) : t('overview.from', { kin: donorOf(relation) });
-  const hasQuota = relation.state === 'RELATION_STATE_ACTIVE' && !relation.direct;
-  return { value: relation.relation, label: [title, ' ', h('code', maskOf(other) || short(other))],
-    hint: `${hasQuota ? t('overview.unused', { amount: money(relation.unused) }) + t('comma') : ''}${t('overview.relation')} ${relation.relation}` };
+/** @type {(relative: Relative) => import('./fields.js').Option} */
+function relationOption(relative) {
+  const { relation, direct, unused } = relative.relation;
+  return { value: relation, label: [directionWords(relative), marksOf(relative)],
+    hint: isActive(relative) && !direct && t('overview.unused', { amount: money(unused) }) };
 }
 
 /**
@@ -49,16 +46,15 @@ function relationOption(relation, person) {
  * @param {string} [chosen]
  * @returns {import('./fields.js').Field}
  */
-export function relationField({ id, relations }, chosen) {
-  const choice = choiceField({ name: 'relation', label: t('field.relation'), value: chosen,
-    options: relations.map(relation => relationOption(relation, id)) });
-  if (relations.length === 1) return choice;
+export function relationField({ relatives }, chosen) {
+  const choice = choiceField({ name: 'relation', label: t('field.relation'), value: chosen, options: relatives.map(relationOption) });
+  if (relatives.length === 1) return choice;
   const card = cardField({ name: 'relative', label: t('field.relative'), isOptional: true });
   const buttons = [...choice.element.querySelectorAll('input')];
   async function read() {
     const relative = await card.read();
     if (!relative) return choice.read();
-    const theirs = buttons.filter((_, at) => otherParty(relations[at], id) === relative);
+    const theirs = buttons.filter((_, at) => relatives[at].id === relative);
     if (!theirs.length) throw new Mistake('relative', t('field.relative.none'));
     if (theirs.length === 1 && !buttons.some(button => button.checked)) theirs[0].checked = true;
     const relation = choice.read();

@@ -5,8 +5,8 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { accounts, startBridge } from './book.mjs';
-import { signIn } from './clerk.mjs';
-import { approve, as, finish } from './counter.mjs';
+import { addresses, signIn } from './clerk.mjs';
+import { approve, as, begin, finish, isPlain } from './counter.mjs';
 import { dayAt, goTo, HOSPITALS, LAST_MONTH, query, revision, startLedger, submit } from './ledger.mjs';
 import { openOffices, STAFF } from './office.mjs';
 import { until } from './programs.mjs';
@@ -103,7 +103,27 @@ after(() => Promise.all([suzhou, maker, checker].map(clerk => clerk.close())));
 async function rowsOf({ page }, title) {
   /** @type {string[]} */
   const rows = await page.locator('section.list', { hasText: title }).locator('tbody tr').allInnerTexts();
-  return rows.map(row => row.replace(/\s+/g, ' ').replace(/^.*[HP]4101\d+(，单据号)? /, ''));
+  return rows.map(row => row.replace(/\s+/g, ' ').replace(/^.*单据号 /, ''));
+}
+
+/**
+ * Fails unless the pages of both parties have the sums of the relation that Jiangsu's book has.
+ * @param {Family} family
+ * @param {{granted: number, spent: number, frozen: number}} yuan What the book comes to.
+ */
+async function agreesWithBook({ donor, patient }, { granted, spent, frozen }) {
+  const book = () => [accounts.get(donor)?.spent, accounts.get(donor)?.frozen].join();
+  await until('the book has caught up', () => book() === [spent * 100, frozen * 100].join());
+  await suzhou.visit(`person/${donor}`);
+  await maker.visit(`person/${patient}`);
+  for (const clerk of [suzhou, maker]) {
+    const [words, ...cells] = await clerk.page.locator('.family td').allInnerTexts();
+    const [given, paid, returned, left, retained] = [...cells, /另有 (\S+)\s元尚未解冻/.exec(words)?.[1] || ''].map(
+      text => Number(text.replace(/[^\d.]/g, '')),
+    );
+    assert.deepEqual([given, paid, left + retained, returned], [granted, spent, frozen, granted - spent - frozen]);
+    await isPlain(clerk);
+  }
 }
 
 /** @type {(clerk: Clerk, button: string) => Promise<Buffer>} */
@@ -127,14 +147,14 @@ test('a person has one row for each bill as it stands, and its present amount fi
   const raised = bill(family, 'A2', [500, 700]);
   const short = 'A2 未能全额支付的原因 子女：额度已用完 700.00 500.00';
   await maker.visit(`person/${family.patient}`);
-  assert.deepEqual(await rowsOf(maker, '本人结算记录'), [`${short} – 已结算`, 'A1 0.00 – – 已撤销']);
+  assert.deepEqual(await rowsOf(maker, '共济消费记录'), [`${short} – 已结算`, 'A1 0.00 – – 已撤销']);
 
   /** @type {(typed: string, said: string) => Promise<string[]>} */
   async function find(typed, said) {
     await maker.fill('按金额查找', typed);
     await maker.page.keyboard.press('Enter');
     await maker.page.locator('section.list', { hasText: said }).waitFor();
-    return rowsOf(maker, '本人结算记录');
+    return rowsOf(maker, '共济消费记录');
   }
   assert.deepEqual(await find('120', '没有金额为 120.00 元的单据'), []);
   assert.deepEqual(await find('７００元', 'A2'), [`${short} – 已结算`]);
@@ -143,11 +163,11 @@ test('a person has one row for each bill as it stands, and its present amount fi
 
   recover(raised, '50.00', 'JC-3');
   await maker.visit(`person/${family.patient}`);
-  assert.match((await rowsOf(maker, '本人结算记录'))[0], / 700\.00 500\.00 50\.00 有追回$/);
+  assert.match((await rowsOf(maker, '共济消费记录'))[0], / 700\.00 500\.00 50\.00 有追回$/);
   await maker.inspectBoth('bills-patient');
   await suzhou.visit(`person/${family.donor}`);
   assert.deepEqual(
-    await rowsOf(suzhou, '为亲属支付的记录'),
+    await rowsOf(suzhou, '亲属的消费记录'),
     ['A2 – 500.00 本人实付 450.00 50.00 有追回', 'A1 – – – 已撤销'],
     "the donor's office does not see the amount of a bill",
   );
@@ -160,11 +180,11 @@ test('a donor who shares a bill sees her part, and a search goes beyond the firs
   bill(first, 'B', [250]);
   submit(...Array.from({ length: 25 }, (_, at) => revision(HOSPITAL, `B${at}`, 1, first.patient, '1.00')));
   await maker.visit(`person/${second.donor}`);
-  assert.equal((await rowsOf(maker, '为亲属支付的记录')).length, 20);
+  assert.equal((await rowsOf(maker, '亲属的消费记录')).length, 20);
   await maker.fill('按金额查找', '250');
   await maker.page.keyboard.press('Enter');
   await maker.page.getByText('本人实付').waitFor();
-  assert.deepEqual(await rowsOf(maker, '为亲属支付的记录'), ['B 250.00 250.00 本人实付 150.00 – 已结算']);
+  assert.deepEqual(await rowsOf(maker, '亲属的消费记录'), ['B 250.00 250.00 本人实付 150.00 – 已结算']);
 });
 
 test('a bill says why cash is left, also if its last revision has moved no money', async () => {
@@ -174,6 +194,7 @@ test('a bill says why cash is left, also if its last revision has moved no money
     await reasons(bill(await inJiangsu(500), 'C1', [500, 700])),
     /其中 200\.00 元未能共济\s+子女：额度已用完/,
   );
+  await isPlain(maker);
   await maker.inspectBoth('bill-unmoved');
   assert.match(await reasons(bill(inHenan(500), 'C2', [300, 800, 650])), /其中 150\.00 元未能共济\s+子女：额度已用完/);
 
@@ -184,27 +205,84 @@ test('a bill says why cash is left, also if its last revision has moved no money
   assert.match(await reasons(payment), /其中 300\.00 元未能共济\s+子女：额度已用完/);
 });
 
-test('an ended relation says where its money is, and retained money is not listed twice', async () => {
+test("both parties' pages agree with the book after revisions that move no money", async () => {
+  const family = await inJiangsu(500);
+  await agreesWithBook(family, { granted: 500, spent: 0, frozen: 500 });
+  assert.equal(await suzhou.title(), '共济给父母 · 剩余额度 500.00 元');
+  assert.equal(await maker.title(), '由子女共济 · 本人可用额度 500.00 元');
+  for (const [asked, spent] of [
+    [300, 300],
+    [800, 500],
+    [650, 500],
+    [700, 500],
+    [400, 400],
+    [400, 400],
+  ]) {
+    bill(family, 'N', [asked]);
+    await agreesWithBook(family, { granted: 500, spent, frozen: 500 - spent });
+    assert.match(
+      (await rowsOf(maker, '共济消费记录')).join(),
+      new RegExp(`^N .*${asked}\\.00 ${spent}\\.00 – 已结算$`),
+    );
+    assert.deepEqual(await rowsOf(suzhou, '亲属的消费记录'), [`N – ${spent}.00 – 已结算`]);
+  }
+  for (const clerk of [suzhou, maker]) await clerk.hasInView('.family, section.list, aside .facts');
+  await suzhou.hasInView('.tasks');
+});
+
+test('they agree after a refund is undone in an ended relation, and retained money is not listed twice', async () => {
   const family = await inJiangsu(7000);
   bill(family, 'D', [300, 0]);
   submit({ caller: SUZHOU, release_relation: { relation: family.relation } });
-  await until('the book has released the rest', () => accounts.get(family.donor)?.frozen === 300_00);
-  await until('the ledger knows that', () => query('person', family.donor).person.account.available === '300.00');
-  /** @param {RegExp} words */
-  async function bothSay(words) {
-    await suzhou.visit(`person/${family.donor}`);
-    await maker.visit(`person/${family.patient}`);
-    for (const clerk of [suzhou, maker]) assert.match(await clerk.text('.records'), words);
-  }
-  await bothSay(/累计设置 7,000\.00，已支付 0\.00，已退回共济人 6,700\.00，仍冻结 300\.00（最迟 \d{4}-.*解冻）/);
-  const facts = await suzhou.text('aside .facts');
-  assert.equal(facts.match(/300\.00/g)?.length, 1, facts);
-  assert.match(facts, /退费暂留\s+已含在以上金额中，最迟 \d{4}-/);
+  await agreesWithBook(family, { granted: 7000, spent: 0, frozen: 300 });
+  assert.equal((await suzhou.text('main')).match(/300\.00/g)?.length, 1);
   await suzhou.inspectBoth('relation-ended');
 
   submit(revision(HOSPITAL, 'D', 3, family.patient, '300.00', true));
-  await bothSay(/累计设置 7,000\.00，已支付 300\.00，已退回共济人 6,700\.00\n/);
-  await until('the book has spent the bill', () => accounts.get(family.donor)?.spent === 300_00);
+  await agreesWithBook(family, { granted: 7000, spent: 300, frozen: 0 });
+  assert.deepEqual(await rowsOf(maker, '共济消费记录'), ['D 300.00 300.00 – 已结算']);
+});
+
+test('a quota with retained money says which part can be taken back today', async () => {
+  const family = await inJiangsu(1000);
+  const caller = { institution: HOSPITAL };
+  const [payment] = submit({
+    caller,
+    settle: { beneficiary: family.patient, institution: HOSPITAL, amount: '400.00' },
+  });
+  submit({ caller, track_cancellation: { payment, reference: 'CX-1', step: 'CANCELLATION_STEP_SENT' } });
+  await suzhou.visit(`person/${family.donor}`);
+  await begin(suzhou, '收回误设额度');
+  await suzhou.fill('收回金额', '1000');
+  await suzhou.fill('案号', 'YB-3');
+  assert.match(
+    await suzhou.check(),
+    /400\.00 元来自近期退费，\d{4}-\S+ 起方可收回。其余部分今天即可收回|最多可填 600\.00/,
+  );
+  await suzhou.hasInView('.error:not(:empty)');
+  await suzhou.inspect('recall-retained');
+  await suzhou.fill('收回金额', '600');
+  assert.match(await suzhou.check(), /收回未使用的额度 600\.00 元/);
+});
+
+test('an institution and a relative elsewhere appear with the names that the ledger has', async () => {
+  const family = await inJiangsu(100);
+  const payment = bill(family, 'P', [60]);
+  await as('liu.yang', async clerk => {
+    await clerk.page.route(`**/v1/institutions/${HOSPITAL}`, (/** @type {any} */ route) =>
+      route.fulfill({ json: { institution: { name: '郑州市示例医院' } } }),
+    );
+    await clerk.page.route('**/relations?*', async (/** @type {any} */ route) => {
+      const json = await (await route.fetch()).json();
+      for (const relation of json.relations) relation.donor_area = SUZHOU.agency;
+      await route.fulfill({ json });
+    });
+    await clerk.visit(`person/${family.patient}`);
+    assert.match(await clerk.text('.family'), /由子女共济 江苏苏州/);
+    await clerk.page.locator('section.list', { hasText: '郑州市示例医院' }).waitFor();
+    await clerk.visit(`payment/${payment}`);
+    assert.match(await clerk.text('aside'), /医药机构\s+郑州市示例医院/);
+  });
 });
 
 test('a recovery warns against a correction, and its withdrawal takes the money from the donor again', async () => {
@@ -244,6 +322,30 @@ test('a recovery warns against a correction, and its withdrawal takes the money 
   );
 });
 
+test('one search finds a bill, a case and an item, and asks before it takes a passport for a bill', async () => {
+  bill(inHenan(50), '20270110', [45]);
+  await maker.search('20270110');
+  await maker.sees('共济支付 45.00 元');
+  await maker.search('SS-4');
+  await maker.sees('SS-4：1 项业务');
+  await maker.inspectBoth('found-items');
+  await maker.press('撤回追回');
+  await maker.sees('撤回追回：已办理');
+  const item = maker.page.url().split('/').pop();
+  await maker.search('苏医保〔2027〕9号');
+  await maker.sees('未找到 苏医保');
+  await maker.search(item);
+  await maker.sees('撤回追回：已办理');
+
+  bill(inHenan(50), 'E12345678', [46]);
+  await maker.search('E12345678');
+  await maker.sees('是证件号码，还是单据号');
+  await maker.inspectBoth('found-which');
+  assert.ok(!addresses.join().includes('E12345678'));
+  await maker.press('查找单据');
+  await maker.sees('共济支付 46.00 元');
+});
+
 test('the area owes what cannot be taken again, and an item that has promised otherwise is not sent', async () => {
   const family = inHenan(500);
   const payment = bill(family, 'F', [500]);
@@ -261,7 +363,7 @@ test('the area owes what cannot be taken again, and an item that has promised ot
   await maker.inspectBoth('bill-debt');
   bill(family, 'F', [400]);
   await maker.visit(`person/${family.patient}`);
-  assert.deepEqual(await rowsOf(maker, '本人结算记录'), ['F 400.00 400.00 200.00 统筹区补付 200.00 有追回']);
+  assert.deepEqual(await rowsOf(maker, '共济消费记录'), ['F 400.00 400.00 200.00 统筹区补付 200.00 有追回']);
 
   for (const [id, words] of [
     [recovery, '该笔追回已经撤回或撤销'],
@@ -291,19 +393,16 @@ test('a payment without revisions shows its debt, and only the office that was p
   assert.doesNotMatch(await suzhou.text('aside'), /撤回追回/);
 });
 
-test("a month's payees include its debt, and name a recovery that was withdrawn since", async () => {
+test("a month's payees include its debt for withdrawn recoveries", async () => {
   await approve(checker, await prepareWithdrawal(oldBill, 'SS-2', /补付 100\.00 元/), '已办理');
   await as('ma.li', async finance => {
-    await finance.page.locator('.payees li').waitFor();
-    assert.match(
-      await finance.text('.payees'),
-      /拨付 600\.00 元[^]*P41010000001 应拨付 100\.00 元：此后已撤回追回 100\.00 元[^]*须由统筹区另行支付/,
-    );
+    await finance.press('查看拨付');
+    await finance.sees('拨付 600.00 元');
     await finance.inspect('month-payees-debt');
     const [heads, ...rows] = sheetsOf(await download(finance, '下载拨付表'))['拨付'].slice(2);
     const hospital = rows.find(row => row.includes(HOSPITAL)) || [];
     assert.deepEqual(
-      ['应拨付', '其中：共济支付', '其中：撤回追回'].map(head => hospital[heads.indexOf(head)]),
+      ['本月发生额', '其中：共济支付', '其中：撤回追回'].map(head => hospital[heads.indexOf(head)]),
       ['500', '200', '300'],
     );
   });

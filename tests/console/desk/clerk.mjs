@@ -102,6 +102,19 @@ export class Clerk {
     return (await this.page.locator(said).allInnerTexts()).join('\n').replace(/\u00a0/g, ' ');
   }
 
+  /** @param {string} selector Fails unless the clerk sees all that it selects without scrolling. */
+  async hasInView(selector) {
+    const boxes = await this.page.locator(selector).evaluateAll((/** @type {Element[]} */ all) =>
+      all.map(one => one.getBoundingClientRect()).map(({ top, bottom }) => top >= 0 && bottom <= innerHeight));
+    assert.ok(boxes.length > 0 && boxes.every(Boolean), `${selector} is not in view`);
+  }
+
+  /** @param {string} text Types it into the search at the top. */
+  async search(text) {
+    await this.page.locator('.search input').fill(text);
+    await this.page.keyboard.press('Enter');
+  }
+
   /** Draws the page in the other language. */
   async switchLanguage() {
     const before = await this.page.locator('main').elementHandle();

@@ -8,6 +8,16 @@ import { signIn } from './clerk.mjs';
 export const card = digits =>
   digits + '10X98765432'[[...digits].reduce((sum, digit, at) => sum + Number(digit) * 2 ** (17 - at), 0) % 11];
 
+/** @param {string} number What the desk shows of an identity card. */
+export const masked = number => `${number.slice(0, 3)}${'*'.repeat(11)}${number.slice(-4)}`;
+
+/** Ids, log positions, and the words that only this project uses. */
+const JARGON = /账本|账簿|落实|交易位置|修订|取代|开单方|撤出|bridge|gongji|[\da-f]{8}[…-]|(?<![\w-])\d+-\d(?![\w-])/;
+
+/** @param {Clerk} clerk Fails if the page has jargon outside its details. A slip may have its own number. */
+export const isPlain = async clerk =>
+  assert.doesNotMatch((await clerk.text('main')).replace(/业务单号\s+\S+/, ''), JARGON);
+
 /** @type {(clerk: Clerk, number: string, headline?: RegExp) => Promise<void>} From the card to the person's page. */
 export async function serve(clerk, number, headline = /^(?!查询参保人)/) {
   await clerk.visit('counter');

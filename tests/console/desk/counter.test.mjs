@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { before, test } from 'node:test';
 import { accounts, startBridge } from './book.mjs';
 import { addresses, openDesk, signIn } from './clerk.mjs';
-import { approve, as, begin, card, fillBinding, finish, serve } from './counter.mjs';
+import { approve, as, begin, card, fillBinding, finish, isPlain, masked, serve } from './counter.mjs';
 import { dayAt, goTo, idsOf, LAST_MONTH, LAST_MONTH_AT, node, query, startLedger, submit } from './ledger.mjs';
 import { desks, openOffices, startDesk, STRANGER } from './office.mjs';
 import { agencyCertificate, kill, logs, path } from './programs.mjs';
@@ -80,12 +80,13 @@ test('three screens lead from the card to a bound relative, and the slip can be 
   const item = await finish(suzhou, /共济关系立即生效[^]*被共济人是共济人的父母/, '共济关系已建立');
   assert.deepEqual([...screens], ['counter', `person/${ids.daughter}`, item]);
 
-  const [{ relation, beneficiary, kinship }] = given('daughter');
+  const [{ beneficiary, kinship }] = given('daughter');
   assert.deepEqual([beneficiary, kinship], [ids.mother, 'KINSHIP_PARENT']);
   await suzhou.inspectBoth('slip');
   await page.emulateMedia({ media: 'print' });
   const printed = await suzhou.text('body');
-  assert.match(printed, new RegExp(`业务回执[^]*320\\*{11}${CARDS.daughter.slice(-4)}[^]*李娜[^]*交易位置\\s+${relation}[^]*申请人签字`));
+  assert.match(printed, new RegExp(`业务回执[^]*320\\*{11}${CARDS.daughter.slice(-4)}[^]*李娜[^]*业务单号[^]*申请人签字`));
+  await isPlain(suzhou);
   assert.doesNotMatch(printed, /下一位|我的业务/);
   const paper = (await page.pdf({ preferCSSPageSize: true })).toString('latin1');
   assert.deepEqual(paper.match(/MediaBox \[0 0 \d+/g), ['MediaBox [0 0 594'], 'one upright page of A4');
@@ -96,26 +97,29 @@ test("a quota waits for the province's book, and its slip then shows the book's 
   await suzhou.press('设置额度');
   await suzhou.page.locator('.panel :focus').waitFor();
   await suzhou.page.keyboard.insertText('￥２，０００．５');
-  await finish(suzhou, /向本省账簿申请冻结 2,000\.50 元/, '待本省账簿落实');
+  await finish(suzhou, /个人账户冻结 2,000\.50 元/, '待参保地确认');
   await suzhou.inspectBoth('slip-applied');
   await as('wang.fang', async colleague => {
     await colleague.visit(`person/${ids.daughter}/quota`);
     await colleague.page.keyboard.type('200');
-    assert.match(await colleague.check(), /尚待落实\s+2,000\.50 元[^]*落实后未使用额度\s+2,200\.50 元/);
+    assert.match(await colleague.check(), /尚未生效\s+2,000\.50 元[^]*生效后剩余额度\s+2,200\.50 元/);
   });
   await startBridge();
-  await suzhou.sees('额度 2,000.50 元已落实');
+  await suzhou.sees('额度 2,000.50 元已生效');
   assert.equal(accounts.get(ids.daughter)?.frozen, 2000_50);
 
   await suzhou.press('查看参保人');
   await suzhou.page.locator('.person').waitFor();
+  assert.ok((await suzhou.text('.family')).includes(`共济给父母 江苏苏州 ${masked(CARDS.mother)}`));
+  await isPlain(suzhou);
   await suzhou.inspectBoth('person');
   await begin(suzhou, '设置额度');
+  assert.match(await suzhou.text('.intro'), /只能增加额度。如需调低/);
   await suzhou.page.keyboard.type('4000');
   // Both quotas together are above 5,000 yuan.
   const item = await finish(suzhou, /4,000\.00/, '待复核');
-  await as('wang.fang', approver => approve(approver, item, '被本省账簿驳回：可用余额不足'));
-  await suzhou.sees('被本省账簿驳回：可用余额不足');
+  await as('wang.fang', approver => approve(approver, item, '额度申请未通过：可用余额不足'));
+  await suzhou.sees('额度申请未通过：可用余额不足');
 });
 
 test('a wrong check digit is told beside the field, and an odd number is taken only on purpose', async () => {
@@ -144,7 +148,7 @@ test('a relative who is new to the ledger is enrolled, and what was typed is kep
   await suzhou.answer();
   assert.match(await errorAtFocus(suzhou), /已有.*共济关系/);
   await suzhou.fill('亲属的证件号码', CARDS.father);
-  assert.match(await suzhou.check(), /账本尚未登记该亲属/);
+  assert.match(await suzhou.check(), /该亲属首次办理共济/);
   await suzhou.choose('居民医保', '居民医保');
   await suzhou.tabTo('参保地');
   await suzhou.page.keyboard.type('410100');
@@ -167,12 +171,14 @@ test('a relative who is new to the ledger is enrolled, and what was typed is kep
 test('a person who is new to the ledger binds a relative', async () => {
   await serve(suzhou, CARDS.newcomer, /未查到该参保人/);
   await fillBinding(suzhou, CARDS.grandfather, '祖父母');
-  assert.match(await suzhou.text('.intro'), /账本尚未登记本人/);
+  assert.match(await suzhou.text('.intro'), /本人首次办理共济/);
   await suzhou.choose('居民医保', '职工医保');
   await finish(suzhou, /共济人将登记为江苏苏州的职工医保参保人/, '共济关系已建立');
 });
 
 test('relatives in another province open their wallets and propose, and the donor accepts one and declines the other', async () => {
+  /** @type {Record<string, string>} */
+  const proposals = {};
   for (const name of /** @type {const} */ (['sister', 'brother'])) {
     await serve(zhengzhou, CARDS[name]);
     await begin(zhengzhou, '开通钱包');
@@ -182,10 +188,11 @@ test('relatives in another province open their wallets and propose, and the dono
     assert.doesNotMatch(await zhengzhou.text('.tasks'), /开通钱包|设置额度|接受申请/);
     await fillBinding(zhengzhou, CARDS.daughter, '兄弟姐妹');
     await finish(zhengzhou, /向共济人发出申请/, '待共济人接受');
+    proposals[name] = await zhengzhou.page.locator('.details dd').first().textContent();
   }
   await serve(suzhou, CARDS.daughter);
   await begin(suzhou, '接受申请');
-  await suzhou.choose('共济给兄弟姐妹', `共济给兄弟姐妹 ${ids.sister.slice(0, 8)}`);
+  await suzhou.page.locator(`[name=relation][value="${proposals.sister}"]`).check();
   await suzhou.fill('用亲属的证件号码', CARDS.brother);
   assert.match(await suzhou.check(), /不是同一位亲属/);
   await suzhou.page.keyboard.press('Escape');
@@ -193,10 +200,10 @@ test('relatives in another province open their wallets and propose, and the dono
   await suzhou.fill('用亲属的证件号码', CARDS.sister);
   await suzhou.check();
   await suzhou.inspectBoth('accept', recheck(suzhou));
-  await finish(suzhou, new RegExp(`立即生效[^]*${ids.sister}`), '共济关系已建立');
+  await finish(suzhou, new RegExp(`立即生效[^]*\\*${CARDS.sister.slice(-4)}`), '共济关系已建立');
   await serve(suzhou, CARDS.daughter);
   await begin(suzhou, '拒绝或撤回申请');
-  await finish(suzhou, new RegExp(`不建立共济关系[^]*${ids.brother}`), '共济申请已结束');
+  await finish(suzhou, new RegExp(`不建立共济关系[^]*\\*${CARDS.brother.slice(-4)}`), '共济申请已结束');
   assert.deepEqual(given('daughter').map((/** @type {any} */ one) => one.beneficiary).sort(), [ids.mother, ids.father, ids.sister].sort());
 });
 
@@ -248,6 +255,7 @@ test('without a tariff, the counter says so instead of offering a premium', asyn
   await serve(suzhou, CARDS.mother);
   await suzhou.press('缴纳保费');
   assert.match(await suzhou.text('.work [role=alert]'), /缴费标准/);
+  await suzhou.hasInView('.work [role=alert]');
   assert.equal(await suzhou.page.locator('.panel').count(), 0);
 });
 
@@ -340,7 +348,7 @@ test('a death waits in the inbox, where a note stays text, and where another sit
     await approver.inspectBoth('inbox');
     await approver.press('登记死亡');
     await approver.sees('登记死亡：待复核');
-    assert.match(await approver.text('.preview'), new RegExp(`${ids.mother}[^]*SW-7`));
+    assert.match(await approver.text('.preview'), new RegExp(`\\*${CARDS.mother.slice(-4)}[^]*SW-7`));
     assert.doesNotMatch(await approver.text('main'), /register_death/);
     assert.ok((await approver.text('aside')).includes(MARKUP));
     assert.equal(await approver.page.locator('main img').count(), 0);
@@ -423,7 +431,7 @@ test('two records are joined and parted again, and a wrong number is freed', () 
   await correct('现有号码登记错误', CARDS.right);
   await approve(approver, await finish(suzhou, /错误号码不再指向本人/, '待复核'), '证件号码已更正');
   await serve(suzhou, CARDS.twice, /未查到该参保人/);
-  await serve(suzhou, CARDS.right, /当前可用|不能结算/);
+  await serve(suzhou, CARDS.right, /暂无共济关系/);
 
   await suzhou.press('我的业务');
   await suzhou.sees('没有在办的业务');
@@ -434,7 +442,7 @@ test('two records are joined and parted again, and a wrong number is freed', () 
 test('a viewer gets no form, and the shared pages have no command line', () => as('zhou.min', async viewer => {
   await serve(viewer, CARDS.son, /未查到该参保人/);
   await serve(viewer, CARDS.daughter);
-  assert.equal(await viewer.page.locator('.records button:visible').count(), 0);
+  assert.equal(await viewer.page.locator('.tasks button').count(), 0);
   await viewer.page.keyboard.type('1dl');
   assert.equal(await viewer.page.locator('html[lang=zh-CN][data-theme=light] .person').count(), 1, 'stray keys do nothing');
   await viewer.visit('payment');
@@ -449,7 +457,7 @@ test('a personal certificate signs in without the proxy, and the page tells the 
   agencyCertificate('li.na', 'li.na', 'staff-ca');
   const holder = await openDesk(origin, { clientCertificates: [{ origin, certPath: path('li.na.crt'), keyPath: path('li.na.key') }] });
   assert.match(await holder.text('.who'), /李娜/);
-  await serve(holder, CARDS.mother, /当前可用/);
+  await serve(holder, CARDS.mother, /暂无共济关系/);
   await holder.close();
 
   const nobody = await openDesk(origin, { extraHTTPHeaders: { 'x-remote-user': 'li.na' } });
@@ -468,10 +476,10 @@ test('the page says whether the desk or the ledger is silent, and goes on by its
   await suzhou.sees('无法连接经办台');
   await suzhou.inspectBoth('desk-silent');
   await startDesk('32');
-  await suzhou.sees('当前可用');
+  await suzhou.sees('暂无共济关系');
   if (node.child) await kill(node.child);
   await suzhou.visit(`person/${ids.daughter}`);
-  await suzhou.sees('账本暂时无法应答');
+  await suzhou.sees('共济系统暂时无法应答');
   await suzhou.inspect('ledger-silent');
 });
 
