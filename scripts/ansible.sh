@@ -2,6 +2,7 @@
 # Installs Ansible in target/ansible. With --lint, it also lints the playbooks, and tests the check of an inventory
 # and the installation of a long revocation list.
 set -eu
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 PATH=$PWD/target/ansible/bin:$PATH
 export LC_ALL=C.UTF-8

@@ -2,6 +2,7 @@
 # Tests real processes under every fault: scripts/chaos.sh [SEED] [--minutes M] [--strict] [--only FAULT,...]
 # GONGJI_TEST_BIN names a program that is built already, with the program `tests` beside it.
 set -eu
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 [ -n "${GONGJI_TEST_BIN:-}" ] || cargo build --profile test --workspace --quiet --bins --examples
 export GONGJI_TEST_BIN=${GONGJI_TEST_BIN:-$PWD/target/debug/gongji}

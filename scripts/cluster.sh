@@ -11,6 +11,7 @@
 # GONGJI: the program (default: target/debug/gongji, built when missing). DIR: data and certificates (default:
 # /tmp/gongji-cluster). PORT: the nodes listen at ports from this one on (default: 7710).
 set -eu
+. "$(dirname "$0")/help.sh"
 called_in=$PWD
 cd "$(dirname "$0")/.."
 GONGJI=${GONGJI:-target/debug/gongji}
@@ -87,5 +88,5 @@ stop | clean)
     for n in 1 2 3; do stop_node $n TERM; done
     for n in 1 2 3; do while alive $n; do sleep 0.1; done; done
     if [ "$1" = clean ]; then rm -rf "$DIR"; fi ;;
-*) sed -n '2,12p' "$0" | cut -c3-; exit 2 ;;
+*) usage; exit 2 ;;
 esac

@@ -2,6 +2,7 @@
 # Checks the libraries of others by the rules in deny.toml: licences, sources, and the flaws that RustSec lists. Ends with
 # 77 where cargo-deny or that list cannot be had.
 set -eu
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 PATH=$PATH:$PWD/target/deny/bin
 command -v cargo-deny >/dev/null ||

@@ -3,6 +3,7 @@
 # docs/openapi.json and the published names. Tests compare them. Read the difference before you commit it: stored bytes of
 # older lines may not change.
 set -eu
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 export UPDATE_GOLDENFILES=1
 # The other crates need the generated code to compile.

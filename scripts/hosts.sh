@@ -7,6 +7,7 @@
 # GONGJI_TEST_BIN names a program that is built already.
 # It needs root, iproute2 and Python. The exit code is 77 without them.
 set -eu
+. "$(dirname "$0")/help.sh" "${1:-}" # Later arguments belong to the command.
 
 if [ "${1:-}" != --inside ]; then
   { hash ip python3 && [ -c /dev/net/tun ]; } || { echo "hosts need iproute2, Python and /dev/net/tun"; exit 77; }

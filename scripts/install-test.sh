@@ -3,6 +3,7 @@
 # Then it pays twice with the line that the demo prints.
 # Arguments are passed on: scripts/install-test.sh --debug is quicker.
 set -euo pipefail
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 folder=$(mktemp -d)
 demo=

@@ -6,6 +6,7 @@
 # Counts differ between compilers and processors, so the exit code is 77 with others than those in the file.
 # `callgrind_annotate target/instructions/callgrind.N` shows the functions of the Nth count.
 set -euo pipefail
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 kept=node/state/examples/instructions/counts.txt
 work=target/instructions

@@ -2,6 +2,7 @@
 # Lints the files in Python, JavaScript and shell that came after commit $first, and checks their types. With --fix, it
 # corrects what it can. Ends with 77 if the tools or that commit cannot be had.
 set -eu
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 first=f664c61
 # JavaScript has had a formatter since this one.
@@ -39,7 +40,7 @@ fi
 for file in "${python[@]}"; do
   "$tools/bin/mypy" --strict --follow-imports silent --no-error-summary --cache-dir "$tools/mypy" "$file" || failed=1
 done
-[ ${#shell[@]} -eq 0 ] || "$tools/bin/shellcheck" "${shell[@]}" || failed=1
+[ ${#shell[@]} -eq 0 ] || "$tools/bin/shellcheck" --external-sources --source-path=SCRIPTDIR "${shell[@]}" || failed=1
 if [ ${#node[@]} -gt 0 ]; then
   formatted=()
   for file in "${node[@]}"; do

@@ -5,6 +5,7 @@
 # the exit code is 1. Tables and counts of successful runs are added to nightly/summary.
 # With 0 hours, each part runs once. Simulation and chaos run with --strict if they have an hour or more.
 set -u
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 minutes=$((${1:-8} * 60)) chosen=("${@:2}")
 for name in "${chosen[@]}"; do

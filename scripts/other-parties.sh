@@ -6,6 +6,7 @@
 #   other-parties.sh decline APPLICATION  Jiangsu declines one, because the account has too little money
 #   other-parties.sh pay PERSON AMOUNT    the hospital settles a bill
 set -eu
+. "$(dirname "$0")/help.sh"
 scripts=$(dirname "$0")
 eval "$("$scripts/cluster.sh" env)"
 hospital=H41010000001
@@ -62,5 +63,5 @@ pay:3) submit "institution/$hospital" <<END
 {"caller":{"institution":"$hospital"},"revise_bill":{"beneficiary":"$2","revision":1,"amount":"$3","bill":"B-$(date +%s-%N)"}}
 END
     ;;
-*) sed -n '2,7p' "$0" | cut -c3-; exit 2 ;;
+*) usage; exit 2 ;;
 esac

@@ -4,6 +4,7 @@
 # The machine stays as it is: each installation goes to an overlay that only this test sees.
 # Needs root, Linux 6.7, and the tools that docs/operator/install.md names. Without them, the exit code is 77.
 set -euo pipefail
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 if [ "$(id -u) $(uname -m)" != "0 x86_64" ] || ! type rpmbuild qemu-aarch64 aarch64-linux-gnu-strip >/dev/null 2>&1; then
   echo "needs root on x86-64, rpm, qemu-user, libc6-arm64-cross and binutils-aarch64-linux-gnu"

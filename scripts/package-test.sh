@@ -4,6 +4,7 @@
 # Needs root, and Debian's packages debootstrap and systemd-container. Without them, the exit code is 77.
 # GONGJI_TEST_BIN names a program that is built already. Otherwise, the package's program is built.
 set -eu
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 if [ "$(id -u)" != 0 ] || ! type debootstrap systemd-nspawn >/dev/null 2>&1; then
   echo "needs root, debootstrap and systemd-container"

@@ -5,6 +5,7 @@
 # unless --for names the other one. docs/operator/install.md says what this needs.
 # The folder scripts/package has all files that are not generated.
 set -eu
+. "$(dirname "$0")/help.sh"
 export LC_ALL=C.UTF-8
 cd "$(dirname "$0")/.."
 version='' program='' processor=$(uname -m)

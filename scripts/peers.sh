@@ -3,6 +3,7 @@
 # It needs Debian's postgresql and etcd-server, curl and jq, and a user other than root. GONGJI names an optimised program.
 # TigerBeetle takes part if TIGERBEETLE names its program.
 set -euo pipefail
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 [ -n "${GONGJI:-}" ] || cargo build --quiet --profile dist --package gongji
 GONGJI=$(realpath "${GONGJI:-target/dist/gongji}")

@@ -3,6 +3,7 @@
 #   scripts/record-backup.sh PROGRAM
 # `cargo test --workspace --test system releases::` restores them.
 set -euo pipefail
+. "$(dirname "$0")/help.sh"
 gongji=$(realpath "${1:?the program of the release}")
 version=$("$gongji" --version | cut -d ' ' -f 2)
 archive=$(realpath -m "$(dirname "$0")/../tests/releases/backups/$version.tar.gz")

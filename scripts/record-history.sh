@@ -4,6 +4,7 @@
 # The release's own tests play their scripts and random transactions on its own contract, with a recorder around `apply`.
 # This version must agree with all of it. It then keeps a small part that still has every case.
 set -euo pipefail
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 version=${1:?the version of the release} commit=${2:?its commit}
 work=$PWD/target/histories recorder=$PWD/tests/releases/histories/recorder.rs

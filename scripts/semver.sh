@@ -2,6 +2,7 @@
 # Compares the public items of the Rust SDK with those of the last release, with cargo-semver-checks. The messages of the API
 # may grow, so tests/published/lists/grpc.txt watches those instead.
 set -euo pipefail
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 release=4aea93b0
 work=$PWD/target/semver

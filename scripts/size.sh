@@ -15,6 +15,7 @@
 # BUILT: a folder that has the program and the example already.
 # It needs root, to empty the file cache and to make hosts, and for the steps curl and GNU time.
 set -euo pipefail
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 persons=${1:?how many persons?} mib=${MIB:-4096} dir=${DIR:-target/size}
 made=$dir/$persons run=$dir/run

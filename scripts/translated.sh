@@ -2,6 +2,7 @@
 # Records that the Chinese pages are up to date with their English ones. `tidy` compares with this record.
 # With --print, it prints the checksums instead.
 set -eu
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 export LC_ALL=C
 # The Chinese of these has another name. All other pages have the same name in both languages.

@@ -7,6 +7,7 @@
 # on one side, so that it still applies when the list has grown.
 # The programs of the release are built once, and stay in target/upgrade.
 set -eu
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 released=4aea93b0 nodes=${1:-32}
 GIT_CEILING_DIRECTORIES=$(dirname "$PWD")

@@ -6,6 +6,7 @@
 # It prints p50 and p99 beside their floor, and fails unless all books agree (tests/country/src/benchmark/).
 # GONGJI_TEST_BIN, GONGJI_TEST_BRIDGE_BIN and GONGJI_TEST_GENERATOR_BIN name programs that are built already.
 set -eu
+. "$(dirname "$0")/help.sh"
 export GONGJI_TEST_RATE=${1:-500} GONGJI_TEST_SECONDS=${2:-60} GONGJI_TEST_AIDED_PERCENT=${3:-7}
 export GONGJI_TEST_ROUTE=${4:-platform}
 root=$(realpath "$(dirname "$0")/..")

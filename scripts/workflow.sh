@@ -2,6 +2,7 @@
 # Checks that the GitHub workflow runs each part of the nightly script and each step of .ci/run, and then checks it with actionlint.
 # Ends with 77 where that program cannot be had.
 set -eu
+. "$(dirname "$0")/help.sh"
 cd "$(dirname "$0")/.."
 # The steps that are left out run within others.
 { awk '$1 == "part" { print $2 }' scripts/nightly.sh && .ci/run list | grep -vxE 'doc|rules|tidy'; } | while read -r part; do

@@ -6,6 +6,7 @@ the last byte of its destination names, after the delays of both lines. Not ever
 programs for each line would take the processors from the nodes.
 """
 
+import argparse
 import fcntl
 import heapq
 import itertools
@@ -79,4 +80,6 @@ def main(hosts: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("hosts", nargs="+", metavar="HOST", help="its delay, and perhaps its speed: 10 or 24:1mbit")
+    main(parser.parse_args().hosts)

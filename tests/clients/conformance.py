@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
 """The Java library's Platform passes `gongji platform check`, and copies of it with a mistake fail by name.
 
-    tests/clients/conformance.py
-
 It takes the jar that tests/clients/library.py has built.
 """
 
+import argparse
 import contextlib
 import csv
 import json
@@ -217,6 +216,7 @@ def check_page() -> None:
 
 
 def main() -> None:
+    argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter).parse_args()
     print("replay: tests/clients/conformance.py", flush=True)
     os.environ["GONGJI_LANG"] = "en"
     with tempfile.TemporaryDirectory(prefix="gongji-platform-") as folder, contextlib.chdir(folder):

@@ -2,13 +2,12 @@
 """Builds the Java library with Debian's Maven and libraries, and uses its jar with five real nodes.
 It also runs the examples of docs/developer/java.md, which docs/zh/developer/java.md must have, too.
 
-    tests/clients/library.py [--built]
-
---built takes the jar of the last build. GONGJI_TEST_BIN names the program, by default target/debug/gongji.
+GONGJI_TEST_BIN names the program, by default target/debug/gongji.
 GONGJI_TEST_JAVA names the `java` that runs the jar. By default, it is Java 8 from conda-forge if micromamba is there,
 and else the machine's own.
 """
 
+import argparse
 import contextlib
 import datetime
 import http.client
@@ -21,7 +20,6 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -456,12 +454,15 @@ def check_old_cluster(java: list[str], nodes: list[Node]) -> None:
 
 
 def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--built", action="store_true", help="take the jar of the last build")
+    asked = parser.parse_args()
     print("replay: tests/clients/library.py", flush=True)
     java = [java_to_use(), *QUICK, "-cp", os.pathsep.join([str(JAR), "classes"])]
     subprocess.run([java[0], "-version"], check=True)
     os.environ["GONGJI_LANG"] = "en"
     with tempfile.TemporaryDirectory(prefix="gongji-java-") as folder, contextlib.chdir(folder):
-        if "--built" not in sys.argv:
+        if not asked.built:
             unused_examples.update(examples())
             build()
         check_pages()

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
 """The Java library's Platform with Spring's transactions, on PostgreSQL, MySQL and MariaDB, and with a real node.
 
-    tests/clients/library_platform.py
-
 It takes the jar that tests/clients/library.py has built. GONGJI_TEST_MYSQL names the folder with MySQL 8's programs.
 """
 
+import argparse
 import contextlib
 import os
 import shutil
@@ -150,6 +149,7 @@ def check_platform(servers: contextlib.ExitStack) -> None:
 
 
 def main() -> None:
+    argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter).parse_args()
     print("replay: tests/clients/library_platform.py", flush=True)
     os.environ["GONGJI_LANG"] = "en"
     with tempfile.TemporaryDirectory(prefix="gongji-spring-") as folder, contextlib.chdir(folder):

@@ -3,6 +3,7 @@
 # `gongji demo`. GONGJI_TEST_BIN names the program; without it, cargo builds it. Ends with 77 where there is no Node.js or
 # no Chromium. With a file of this folder as its argument, it runs only that one in the browser.
 set -eu
+. "$(dirname "$0")/../../scripts/help.sh"
 cd "$(dirname "$0")"
 command -v node npm >/dev/null || { echo "needs Node.js 26 or later, with npm"; exit 77; }
 node --test files.test.mjs search.test.mjs

@@ -7,13 +7,13 @@ parties.py pay COUNT    a hospital settles so many bills with 0.10 yuan of aid, 
 The servers speak TLS at port 8443, and plain HTTP at 8080. The hospital speaks TLS if gateways.crt has the gateways' certificates.
 """
 
+import argparse
 import hashlib
 import http.client
 import itertools
 import json
 import os
 import ssl
-import sys
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -122,8 +122,12 @@ def serve() -> None:
     ThreadingHTTPServer(("10.0.32.9", 8080), Handler).serve_forever()
 
 
-if sys.argv[1] == "serve":
+parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+parser.add_argument("command", choices=["serve", "pay"])
+parser.add_argument("count", type=int, nargs="?", default=1)
+asked = parser.parse_args()
+if asked.command == "serve":
     serve()
 time.sleep(1)  # The last run may have used the message ids of this second.
-for bill in itertools.takewhile(lambda _: not Path("stop").exists(), range(int(sys.argv[2]))):
+for bill in itertools.takewhile(lambda _: not Path("stop").exists(), range(asked.count)):
     pay(bill)

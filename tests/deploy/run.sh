@@ -5,6 +5,7 @@
 # Needs root, micromamba, and Debian's debootstrap, systemd-container and openssh-client. Without them, the exit code is 77.
 # GONGJI_TEST_BIN names a program that is built already. GONGJI_TEST_OLD names that of 0.7.0, unless scripts/upgrade.sh has built it.
 set -euo pipefail
+. "$(dirname "$0")/../../scripts/help.sh"
 cd "$(dirname "$0")/../.."
 source=$PWD scenario=${1:-restore} release=4aea93b0
 image=$source/target/deploy/debian packages=$source/target/deploy

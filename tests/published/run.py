@@ -7,6 +7,7 @@ builds it. The exit code is 77 if a program was skipped, because its tools canno
 
 from __future__ import annotations
 
+import argparse
 import contextlib
 import json
 import os
@@ -303,7 +304,9 @@ def passes(program: Callable[[Path], None], folder: Path) -> bool | None:
 
 def main() -> int:
     names = [program.__name__ for program in PROGRAMS]
-    wanted = sys.argv[1:] or names
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("programs", nargs="*", metavar="PROGRAM", help=f"{', '.join(names)}; all by default")
+    wanted = parser.parse_args().programs or names
     if not set(wanted) <= set(names):
         sys.exit(f"the programs are {', '.join(names)}")
     if "GONGJI_TEST_BIN" not in os.environ:

@@ -2,6 +2,7 @@
 
 mod imports;
 mod outcomes;
+mod scripts;
 
 use imports::Module;
 use std::collections::{BTreeMap, BTreeSet};
