@@ -211,7 +211,7 @@ test("the terminal's line pays again and again, and each payment is in the book 
 
 test('the page on HTTP pays from the same book, and refunds to it', async context => {
   const { wrong, close, newest } = await begin('en', 1280);
-  const blocks = readFileSync(new URL('docs/http.md', root), 'utf8').matchAll(/```sh\n(.*?)```/gs);
+  const blocks = readFileSync(new URL('docs/developer/http.md', root), 'utf8').matchAll(/```sh\n(.*?)```/gs);
   const cwd = mkdtempSync(`${tmpdir()}/gongji-http-`);
   context.after(() => rmSync(cwd, { recursive: true }));
   const said = execSync(`set -eu\n${[...blocks].map(block => block[1]).join('')}`, { cwd, env: demo.env, encoding: 'utf8' });

@@ -1,4 +1,4 @@
-// Jiangsu's own book, with the four calls of docs/bridge-calls.md, and the bridge between it and the ledger.
+// Jiangsu's own book, with the four calls of docs/province/bridge-calls.md, and the bridge between it and the ledger.
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
