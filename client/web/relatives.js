@@ -16,7 +16,7 @@ import { donorOf, t, word } from './words.js';
  * @property {Api.Person} [record] Absent if the reader may not see it.
  */
 
-/** @type {(relation: Api.Relation & {donor_area?: string, beneficiary_area?: string}, person: string) => Promise<Relative>} */
+/** @type {(relation: Api.Relation, person: string) => Promise<Relative>} */
 async function relativeOf(relation, person) {
   const isDonor = relation.donor !== person;
   const id = isDonor ? relation.donor : relation.beneficiary;

@@ -91,7 +91,8 @@ function checkUse(code, own, known) {
   );
   const unused = own.filter(key => !used.has(key) && !begun.some(begin => key.startsWith(begin)));
   const groups = new Set(known.filter(key => key.includes('.')).map(key => key.split('.')[0]));
-  const missing = [...used].filter(key => key.includes('.') && groups.has(key.split('.')[0]) && !known.includes(key));
+  const isKey = key => key.includes('.') && !key.endsWith('.xlsx');
+  const missing = [...used].filter(key => isKey(key) && groups.has(key.split('.')[0]) && !known.includes(key));
   assert.deepEqual({ unused, missing }, { unused: [], missing: [] });
 }
 

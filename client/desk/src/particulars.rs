@@ -43,6 +43,8 @@ async fn read_record(client: &Client, record: Record, first: &Step) -> Result<Op
             let mut particulars = json!({
                 "donor": relation.donor,
                 "beneficiary": relation.beneficiary,
+                "donor_area": relation.donor_area,
+                "beneficiary_area": relation.beneficiary_area,
                 "kinship": relation.kinship().as_str_name(),
                 "unused": relation.unused,
             });

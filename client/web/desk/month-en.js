@@ -107,7 +107,7 @@ export const en = {
     once: 'If the insurance platform pays aid with the monthly claims, it pays the amounts of the file in place of that aid.',
     later: '{count} further {count:institution waits|institutions wait} for the next run.',
     left: 'Left out', 'left.more': '{total}. Begin another run', next: "Give the file to the bank once. Then load the bank's answer on the month's page of payees.",
-    xlsx: 'Download the file (Excel)', csv: 'Download the file (CSV)', back: 'Back to the payees',
+    xlsx: 'Download the file (workbook)', csv: 'Download the file (csv)', back: 'Back to the payees',
     'results.will': "The bank's result is recorded for each row, once.",
     'results.failed': 'The next run pays the failed rows again. Check that their money has not arrived.',
   },

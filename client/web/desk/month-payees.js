@@ -175,7 +175,7 @@ function actions(month, payees) {
     hidden: true,
     accept: '.csv,.txt,.xls,.xlsx,.ods',
     async onchange() {
-      const [file] = picker.files;
+      const file = picker.files?.[0];
       if (file) await draft('results', async () => ({ content: await contentOf(file) }));
       // The same file may be chosen again once it is corrected.
       picker.value = '';

@@ -20,7 +20,7 @@ const SHOWN_ROWS = 5;
 /** @param {Item} item */
 const monthOf = item => fieldsOf(item.steps[0]).month;
 
-/** @type {(row: {area: string, institution: string, ordinal?: number}) => string} */
+/** @type {(row: {area?: string, institution?: string, ordinal?: number}) => string} */
 const keyOf = ({ area, institution, ordinal }) => `${area} ${institution} ${ordinal}`;
 
 /** @param {Item} item The month's payees. An item can be read, and withdrawn, without them. */

@@ -427,6 +427,8 @@
 ("accepted_at_counter", "代办接受的经办机构"),
 ("ended_at_counter", "代办解除的经办机构"),
 ("finished_at", "结束时间"),
+("donor_area", "共济人参保地"),
+("beneficiary_area", "被共济人参保地"),
 ("spent_this_month", "本月已用"),
 ("money", "资金去向"),
 ("granted", "累计设置"),

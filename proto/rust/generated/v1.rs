@@ -102,8 +102,7 @@ pub enum Reason {
     PeriodEmpty = 304,
     /// A parameter of the policy is out of range.
     PolicyOutOfRange = 305,
-    /// The calendar has a date outside the year, a duplicate, or an entry that changes nothing (a
-    /// holiday on a weekend).
+    /// The calendar has a date outside the year, a duplicate, or a working day from Monday to Friday.
     CalendarInvalid = 313,
     /// The province is not registered.
     ProvinceUnknown = 306,
@@ -8579,6 +8578,12 @@ pub struct Relation {
     /// The time at which it was released or closed. Absent before, and if that was below rule level 5.
     #[prost(message, optional, tag = "25")]
     pub finished_at: ::core::option::Option<::prost_types::Timestamp>,
+    /// The area that insures the donor now.
+    #[prost(string, tag = "26")]
+    pub donor_area: ::prost::alloc::string::String,
+    /// The area that insures the beneficiary now.
+    #[prost(string, tag = "27")]
+    pub beneficiary_area: ::prost::alloc::string::String,
 }
 impl ::prost::Name for Relation {
     const NAME: &'static str = "Relation";

@@ -272,11 +272,6 @@ test('an institution and a relative elsewhere appear with the names that the led
     await clerk.page.route(`**/v1/institutions/${HOSPITAL}`, (/** @type {any} */ route) =>
       route.fulfill({ json: { institution: { name: '郑州市示例医院' } } }),
     );
-    await clerk.page.route('**/relations?*', async (/** @type {any} */ route) => {
-      const json = await (await route.fetch()).json();
-      for (const relation of json.relations) relation.donor_area = SUZHOU.agency;
-      await route.fulfill({ json });
-    });
     await clerk.visit(`person/${family.patient}`);
     assert.match(await clerk.text('.family'), /由子女共济 江苏苏州/);
     await clerk.page.locator('section.list', { hasText: '郑州市示例医院' }).waitFor();

@@ -132,7 +132,7 @@ async function load(month, content) {
 
 /** @param {string} [failing] The bank pays the file of the run on the screen, except to one code. Returns its answer. */
 async function transfer(failing) {
-  const lines = String(await download('下载拨付清单（CSV）')).trim().split('\r\n');
+  const lines = String(await download('下载拨付清单（csv）')).trim().split('\r\n');
   const rows = lines.slice(1).map(line => line.replace(/["\t]/g, '').split(','));
   const answers = rows.map(([reference, , , , code, , amount]) => {
     if (code !== failing) bank.set(code, (bank.get(code) || 0) + Math.round(Number(amount) * 100));
@@ -171,7 +171,7 @@ test('a run needs an approver, and its file loses the rows that the bank has ans
   await finance.page.locator('.payees .error a').waitFor();
   await approve(run);
   await finance.inspectBoth('run-done');
-  assert.ok('拨付清单' in sheetsOf(await download('下载拨付清单（Excel）')));
+  assert.ok('拨付清单' in sheetsOf(await download('下载拨付清单（工作簿）')));
   const answer = await transfer(PHARMACY);
   assert.equal(await look(FIRST), '4,565.50 0.00 4,440.00 125.50 0.00 0.00 0.00');
 
@@ -183,7 +183,7 @@ test('a run needs an approver, and its file loses the rows that the bank has ans
   await finance.inspectBoth('results-draft');
   await approve(await send());
   await finance.visit(run);
-  await finance.page.getByRole('button', { name: '下载拨付清单（CSV）' }).click();
+  await finance.page.getByRole('button', { name: '下载拨付清单（csv）' }).click();
   await finance.page.locator('.downloads [data-state=failed]').waitFor();
   assert.equal(await look(FIRST), '4,565.50 0.00 4,440.00 0.00 125.50 0.00 0.00');
   await finance.inspectBoth('payees-after-a-failure');

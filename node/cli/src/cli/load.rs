@@ -90,7 +90,7 @@ empty cell then changes nothing.
 If anything goes wrong, run the same command again. The exit code is 3 if rows were rejected.";
 
 const BALANCES_HELP: &str = "\
-The file has these columns, in any order, with these names or the usual Chinese ones. docs/province/load.md has them all.
+The file has these columns, in any order, with these names or the usual Chinese ones. docs/alternatives/ledger-accounts.md has them all.
   certno     the number of the certificate; or, in its place, person with the id in the ledger
   cert_type  the type of the certificate; 01 without this column
   balance    the balance in yuan, with the money that is frozen for quotas
@@ -98,7 +98,7 @@ The file has these columns, in any order, with these names or the usual Chinese 
 If anything goes wrong, run the same command again: no balance is booked twice. The exit code is 3 if rows were rejected.";
 
 const BINDINGS_HELP: &str = "\
-The file has these columns, in any order, with these names or the usual Chinese ones. docs/province/load.md has them all.
+The file has these columns, in any order, with these names or the usual Chinese ones. docs/province/first-load.md has them all.
   donor_certno        the number of the donor's certificate; or, in its place, donor with the id
   beneficiary_certno  the same for the beneficiary; or beneficiary with the id
   kinship             the beneficiary is the donor's spouse, parent, child, sibling, …

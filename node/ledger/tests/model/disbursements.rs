@@ -41,8 +41,9 @@ impl Model {
         let orders =
             || self.disbursements.iter().filter_map(|row| row.order.as_ref()).filter(|it| it.area == area);
         let &OrderDisbursement { month, payees, .. } = orders().next_back()?;
-        let moved = orders().filter(|it| it.month == month && it.charged.get() + it.refunded.get() > 0);
-        let recorded = moved.map(|it| it.institution).collect::<BTreeSet<_>>().len() as u32;
+        let mut seen = BTreeSet::new();
+        let first_rows = orders().filter(|it| it.month == month && seen.insert(it.institution));
+        let recorded = first_rows.filter(|it| it.charged.get() + it.refunded.get() > 0).count() as u32;
         Some(RunProgress { month, payees, recorded })
     }
 

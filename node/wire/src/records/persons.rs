@@ -179,6 +179,7 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
     let counter = record.counter.as_deref().copied().unwrap_or_default();
     let applications =
         state.applications_of(relation).map(|open| format_application(state.applications.key(open)));
+    let area_of = |party| format_area(state.home_area(state.owner(party)));
     pb::Relation {
         relation: format_relation(state.relations.key(relation)),
         donor: format_person(state.current_id(record.donor)),
@@ -205,6 +206,8 @@ pub fn relation_to_proto(state: &State, relation: RelationNo) -> pb::Relation {
         accepted_at_counter: counter.accepted.map(caller_to_proto),
         ended_at_counter: counter.ended.map(caller_to_proto),
         finished_at: record.end.as_ref().map(|end| stamp_to_proto(end.at)),
+        donor_area: area_of(record.donor),
+        beneficiary_area: area_of(record.beneficiary),
     }
 }
 
