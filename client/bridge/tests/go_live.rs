@@ -34,7 +34,7 @@ fn the_page_can_be_followed() {
         symlink(gongji_bridge(), programs.join("gongji-bridge")).expect("a link");
         symlink(databases::program("psql").expect("it comes with the server"), programs.join("psql"))
             .expect("a link");
-        // The nodes take 24 ports, and desk, bridge and book one each, below those that the kernel gives away.
+        // The nodes take 24 ports, and desk, bridge and book one each, below the kernel's own range.
         let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
         let mut first = (0..300).map(|step| 10_000 + 32 * ((seed % 300) as u16 + step));
         let port = first.find(|first| (0..32).all(|next| is_free(first + next))).expect("free ports");

@@ -33,6 +33,7 @@ pub mod check;
 pub mod data;
 pub mod details;
 pub mod diff;
+pub mod error;
 pub mod list;
 pub mod marks;
 pub mod payees;
@@ -64,6 +65,9 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use summary::AreaPair;
+
+/// The rows of one page of a query.
+const PAGE_ROWS: u32 = 1_000;
 
 /// A statement that is being written. If it is dropped before it is finished, no file appears.
 pub struct StatementWriter {

@@ -1,5 +1,6 @@
 //! The risk report: ranks a month's aid for outpatients and at pharmacies, beside that of the month before.
 
+use crate::PAGE_ROWS;
 use client::{Client, Error};
 use ledger::Month;
 use proto::v1::AidPart;
@@ -8,8 +9,6 @@ use spreadsheet::yuan;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-
-const PAGE_ROWS: u32 = 1_000;
 
 /// What the rows of a ranking are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

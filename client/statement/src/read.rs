@@ -1,24 +1,22 @@
 //! Reads a month from the nodes, and writes its statement. The command and the desk share this.
 
 use crate::data::{ClosedMonth, CrossBorder, Owner, Span, StateDigest, StatementData};
+use crate::error::{BuildError, invalid};
 use crate::payees::{MonthTotals, Standing};
-use crate::{Report, StatementWriter};
+use crate::{PAGE_ROWS, Report, StatementWriter};
 use client::{Client, PagedQuestion, Pages};
 use ledger::digest::Digest;
 use ledger::query::clearing::Obligation;
 use ledger::{Area, Month};
-use program::CliError;
 use proto::v1::{self, Reason};
 use serde_json::Value;
 use spreadsheet::yuan;
 use std::collections::BTreeMap;
-use std::fmt::Display;
 use std::iter::successors;
 use std::path::Path;
 use std::time::Duration;
 use tonic::Code;
 
-pub(crate) const PAGE_ROWS: u32 = 1_000;
 /// The timeout for reading one page.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -28,37 +26,6 @@ pub enum OpenMonthPolicy {
     /// Write a preliminary statement.
     Allow,
     Refuse,
-}
-
-/// The reason why there is no statement.
-#[derive(Clone, Debug)]
-pub enum BuildError {
-    /// The month is not closed.
-    Open,
-    /// The month is being closed.
-    Closing,
-    /// The nodes have not answered, or have refused.
-    Node(client::Error),
-    /// A response is malformed. The text says why.
-    Invalid(String),
-    /// A file cannot be written.
-    File(CliError),
-}
-
-impl From<client::Error> for BuildError {
-    fn from(error: client::Error) -> BuildError {
-        BuildError::Node(error)
-    }
-}
-
-impl From<CliError> for BuildError {
-    fn from(error: CliError) -> BuildError {
-        BuildError::File(error)
-    }
-}
-
-pub(crate) fn invalid(cause: impl Display) -> BuildError {
-    BuildError::Invalid(cause.to_string())
 }
 
 /// Writes the statement of a province or of an area for a month to a folder. It blocks its thread while it

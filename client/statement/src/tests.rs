@@ -174,10 +174,10 @@ fn a_closed_month_is_stated_to_the_byte() {
         assert_ne!(item.agrees(), Some(false), "{item:?}");
     }
     assert!(report.agrees() && report.items.iter().filter(|item| item.agrees() == Some(true)).count() == 10);
-    let ends = ["-check.csv", "-details.csv", "-provinces.csv", "-summary.csv", ".xlsx"];
+    let ends = ["-check.csv", "-details.csv", "-payees.csv", "-provinces.csv", "-summary.csv", ".xlsx"];
     let names = ends.map(|end| format!("gongji-2026-10-32{end}"));
     assert_eq!(fs::read_dir(dir.path()).expect("a folder").count(), names.len() + 1, "and the list of them");
-    for name in &names[..4] {
+    for name in &names[..5] {
         assert_golden(name, &read(dir.path(), name));
     }
     // The same statement in another folder has the same bytes, even in the workbook.
@@ -235,7 +235,7 @@ fn an_open_month_says_so_on_every_page() {
         assert_eq!(rows, page.lines().count() - 1, "{name}");
     }
     let mut book = workbook(&dir, "gongji-2026-10-41-open.xlsx");
-    assert_eq!(book.sheet_names(), ["对账单", "汇总", "明细", "核对"], "there are no lines to mark");
+    assert_eq!(book.sheet_names(), ["对账单", "汇总", "明细", "核对", "拨付"], "there are no lines to mark");
     for sheet in book.sheet_names() {
         let cells = book.worksheet_range(&sheet).expect("a sheet");
         let subject = cells.get((1, 0)).expect("a subject");
@@ -302,7 +302,7 @@ fn the_payment_order_alone_is_the_sheet_of_the_workbook() {
     assert_eq!(name, "gongji-2026-10-32-order.xlsx");
     let order = shown(&mut workbook(&dir, &name));
     assert!(order.starts_with("# 付款单\n") && order.contains("河南省"), "{order}");
-    assert!(shown(&mut workbook(&dir, "gongji-2026-10-32.xlsx")).ends_with(&order));
+    assert!(shown(&mut workbook(&dir, "gongji-2026-10-32.xlsx")).contains(&order));
 }
 
 #[test]

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 /// The messages that `query`, `verify`, `reconcile` and `feed` print field by field.
 const PRINTED_MESSAGE_TYPES: &str = "Person Balances Relation Payment Grant Institution Policy PolicyVersion Province Area TariffVersion Calendar \
     Offer Application Booking Hold RefundRecord Case Period Fund Obligation ClearingLine ProvincePosition Result Decision ReconcileRow \
-    FeedEvent Spendable AidPart Restore PersonKeys BillRecord BillRow RelationMoney";
+    FeedEvent Spendable AidPart Restore PersonKeys BillRecord BillRow RelationMoney Disbursement";
 /// The sections of the catalogue whose texts do not appear verbatim in the workspace's sources.
 const EXTERNAL_CATALOGUE_PARTS: [&str; 3] = ["clap", "system", "values"];
 /// Shell commands begin with these, and are not translated.

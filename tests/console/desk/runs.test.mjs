@@ -32,6 +32,7 @@ const payments = {};
 /** @type {Map<string, number>} What the bank has transferred to each institution, in fen. */
 const bank = new Map();
 let recovery = '';
+let secondRecovery = '';
 
 /** @type {(institution: string, number: string, amount: string) => void} */
 function bill(institution, number, amount) {
@@ -176,7 +177,7 @@ test('a run needs an approver, and its file loses the rows that the bank has ans
   assert.equal(await look(FIRST), '4,565.50 0.00 4,440.00 125.50 0.00 0.00 0.00');
 
   await load(FIRST, answer.replace('700.00', '70.00'));
-  await finance.page.locator('.payees .error', { hasText: /第 2 行.*700\.00/ }).waitFor();
+  await finance.page.locator('.payees .error', { hasText: /第\s2\s行.*700\.00/ }).waitFor();
   await finance.inspect('payees-wrong-answer');
   await load(FIRST, answer);
   await finance.page.locator('[data-stage=draft]').waitFor();
@@ -193,7 +194,7 @@ test('a failed row returns in the next run, which no later month can skip', asyn
   submit({ caller: { national: {} }, close_period: { month: THIRD } });
   assert.equal(await look(THIRD), '30.00 – 0.00 0.00 – – –');
   assert.match(await finance.text('main header'), /郑州：须先完成/);
-  assert.equal(await look(SECOND), '-4,240.00 4,565.50 0.00 0.00 325.50 0.00 0.00');
+  assert.equal(await look(SECOND), '−4,240.00 4,565.50 0.00 0.00 325.50 0.00 0.00');
   await draftRun(SECOND);
   await approve(await send());
   await record(SECOND, await transfer());
@@ -209,7 +210,7 @@ test('a recovery before the approval takes the row out of the run, and leaves a 
   await draftRun(THIRD);
   lap('page and draft');
   const run = await send();
-  submit({ caller: henan, recover: { payment: payments.D, file: 'JC-2' } });
+  [secondRecovery] = submit({ caller: henan, recover: { payment: payments.D, file: 'JC-2' } });
   lap('sent for approval');
   await approve(run, 'partly_done');
   lap('approved');
@@ -226,8 +227,7 @@ test('a recovery before the approval takes the row out of the run, and leaves a 
 test('a suspension holds back what an appeal has won, and then the pharmacy has what stands', async () => {
   const party = { institution: PHARMACY };
   submit({ caller: henan, suspend: { party, reason: 'SUSPENSION_REASON_FALSE_SETTLEMENT', file: 'JC-3' } });
-  const [second] = query('payment', payments.D).refunds.map((/** @type {{refund: string}} */ one) => one.refund);
-  submit({ caller: henan, withdraw_recovery: { recovery: second, file: 'SS-1' } });
+  submit({ caller: henan, withdraw_recovery: { recovery: secondRecovery, file: 'SS-1' } });
   assert.equal(await look(THIRD), '30.00 0.00 0.00 0.00 0.00 30.00 0.00');
   assert.match(await finance.text('.balances'), /已暂停联网结算，案号 JC-3/);
   await finance.inspect('payees-held');

@@ -2,7 +2,8 @@
 //! they can be paid.
 
 use crate::data::Owner;
-use crate::read::{BuildError, PAGE_ROWS, invalid};
+use crate::PAGE_ROWS;
+use crate::error::{BuildError, invalid};
 use client::Client;
 use ledger::query::disbursements::PayeeKey;
 use ledger::{Area, Institution, Month};

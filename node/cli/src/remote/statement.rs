@@ -10,7 +10,8 @@ use node::wire;
 use proto::status;
 use statement::Report;
 use statement::data::{Owner, StatementData};
-use statement::read::{self, BuildError};
+use statement::error::BuildError;
+use statement::read;
 use std::path::Path;
 use tonic::Status;
 

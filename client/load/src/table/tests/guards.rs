@@ -179,7 +179,7 @@ fn no_merged_amount_is_read(three: &Sample) {
 }
 
 fn unread_columns_hide_nothing(two: &Sample) {
-    for heading in ["姓名", "机构名称", "有效地址", "终止备注", "注册资金（万元）", "gend", "remark"]
+    for heading in ["姓名", "单位名称", "有效地址", "终止备注", "注册资金（万元）", "gend", "remark"]
     {
         assert_eq!(two.with_column(heading, "已终止").verdicts(), "read read +0", "{heading}");
     }
