@@ -191,7 +191,7 @@ export const en = {
   },
   quota: {
     held: '{amount} held', direct: 'No quota',
-    historic: '{amount} of the rest from the first wallet',
+    historic: '{amount} of what is left was set before this ledger began',
     frozen: '{amount} yuan are still frozen, and return to the donor by {time}',
     until: 'valid until {time}',
     month: '{amount} this month', payment_max: 'at most {amount} a payment', month_max: 'at most {amount} a month',

@@ -113,7 +113,7 @@ export const zh = {
   },
   // The list of a person's bills.
   bills: {
-    amount: '当前金额', recovered: '已追回', own: '本人账户 {amount}', part: '本人实付 {amount}', debt: '统筹区补付 {amount}',
+    amount: '当前金额', recovered: '已追回', own: '本人账户 {amount}', part: '其中本人共济 {amount}', debt: '统筹区补付 {amount}',
     why: '未能全额支付的原因', SETTLED: '已结算', RECOVERED: '有追回', CANCELLED: '已撤销',
     PREMIUM_RESIDENT: '{year} 年居民医保费', PREMIUM_CARE: '{year} 年长护险费',
     find: '按金额查找', none: '没有金额为 {amount} 元的单据', odd: '请输入金额，例如 700 或 700.50', failed: '查询失败，请重试',

@@ -213,7 +213,7 @@ test('a death that was revoked does not read as a death', async () => {
 test('a former id, quota that was taken back, and what waits for others are shown', async () => {
   const page = await read('former', `person/${FORMER}`);
   allSay([page], '所查编号为曾用编号', `曾用参保人编号\n${FORMER}`, '另有 100.00 元尚未解冻', '1 笔额度申请待参保地确认', '前未确认则失效', '待共济人接受',
-    '本人实付 200.00');
+    '其中本人共济 200.00');
   assert.match(page, /5,000\.00\s+200\.00\s+4,000\.00\s+700\.00/);
   assert.match(gongji('query', 'relations', DAUGHTER), /已退回 +申请失效时间 +待落实的共济申请[^]* 4000\.00/);
 });

@@ -41,6 +41,7 @@ pub fn router(desk: Arc<Desk>) -> Router {
         .route("/desk/risks/{month}/{ranking}/{*name}", get(supervision::case))
         .route("/desk/settings/{transaction_type}", post(versions))
         .route("/desk/payees/{month}", get(payment_runs::payees))
+        .route("/desk/payees/{month}/waiting", get(payment_runs::waiting))
         .route("/desk/payees/{month}/run", post(payment_runs::draft_run))
         .route("/desk/payees/{month}/results", post(payment_runs::draft_results))
         .route("/desk/runs/{id}/{format}", get(payment_runs::download_run))

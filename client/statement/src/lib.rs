@@ -67,7 +67,7 @@ use std::path::{Path, PathBuf};
 use summary::AreaPair;
 
 /// The rows of one page of a query.
-const PAGE_ROWS: u32 = 1_000;
+pub const PAGE_ROWS: u32 = 1_000;
 
 /// A statement that is being written. If it is dropped before it is finished, no file appears.
 pub struct StatementWriter {

@@ -36,8 +36,7 @@ pub struct Row {
 impl Row {
     /// What earlier months have left unpaid, or below zero as a debt.
     pub fn carried(&self) -> Option<i128> {
-        let Balance { to_pay, held, debt } = self.balance?;
-        Some(to_pay + held - debt - self.total.due() + self.account.reduced + self.account.paid)
+        self.balance.map(|_| self.account.unpaid + self.account.paid)
     }
 }
 

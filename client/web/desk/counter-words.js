@@ -14,7 +14,7 @@ import { weServe, served } from './tasks.js';
 /** @typedef {import('./explain.js').Explanation} Explanation */
 /** @typedef {(fields: import('./steps.js').Fields, step: Step, item: Item) => Explanation | Promise<Explanation>} Explainer */
 
-/** @typedef {Pick<Api.Relation, 'relation'|'donor'|'beneficiary'|'kinship'|'donor_area'|'beneficiary_area'>} Parties */
+/** @typedef {Pick<Api.Relation, 'relation'|'donor'|'beneficiary'|'kinship'> & Partial<Pick<Api.Relation, 'donor_area'|'beneficiary_area'>>} Parties */
 
 /** A slip is shown without the link to the next task if the ledger needs longer than this. */
 const PATIENCE_MS = 3000;

@@ -83,7 +83,7 @@ export const en = {
   payees: {
     title: 'Last task: pay the institutions', open: 'Payees', counting: 'Adding up what is to pay…', gap: '. ',
     due: 'Pay {amount} yuan to hospitals and pharmacies', none: 'Nothing is to pay', book: 'Nothing is to pay, but a run must book the month',
-    'sum.waiting': '{amount} yuan wait for the bank', 'sum.paid': '{amount} yuan are paid', 'sum.held': '{amount} yuan are held back',
+    'sum.waiting': '{amount} yuan of that wait for the bank', 'sum.paid': '{amount} yuan are ordered', 'sum.held': '{amount} yuan are held back',
     'sum.debt': 'Institutions owe {amount} yuan, which later runs deduct',
     RUN_STATE_BEFORE_RUNS: 'This month has no runs. Pay what is due for it, {amount} yuan in all',
     RUN_STATE_SUPERSEDED: 'The run for {month} has taken over what was unpaid', RUN_STATE_EARLIER_INCOMPLETE: 'Complete the run for {month} first',
@@ -93,7 +93,8 @@ export const en = {
     'column.paid': 'Paid', 'column.to_pay': 'To pay now', 'column.held': 'Held back', 'column.debt': 'Owes',
     'column.amount': 'Amount', 'column.day': 'Day', 'column.state': 'State',
     legend: 'Amounts are in yuan. To pay now = due + carried over − reduced since − paid. ' +
-      'Recoveries, cancellations and lower revisions after the end of the month reduce it.',
+      'Recoveries, cancellations and lower revisions after the end of the month reduce it. ' +
+      'A result below zero is owed, less what raised bills and withdrawn recoveries have added since.',
     run: 'Begin a payment run', load: "Load the bank's answer", busy: 'Checking…', items: "The month's items", transfers: 'Disbursements',
     filter: 'Name or code', many: 'The first {shown} of {count} rows are shown.',
   },
@@ -107,6 +108,7 @@ export const en = {
     once: 'If the insurance platform pays aid with the monthly claims, it pays the amounts of the file in place of that aid.',
     later: '{count} further {count:institution waits|institutions wait} for the next run.',
     left: 'Left out', 'left.more': '{total}. Begin another run', next: "Give the file to the bank once. Then load the bank's answer on the month's page of payees.",
+    suspended: '{payee}: {why}. Its row is still in the file. To stop it, tell the bank, and load it as failed.',
     xlsx: 'Download the file (workbook)', csv: 'Download the file (csv)', back: 'Back to the payees',
     'results.will': "The bank's result is recorded for each row, once.",
     'results.failed': 'The next run pays the failed rows again. Check that their money has not arrived.',

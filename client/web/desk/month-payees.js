@@ -31,6 +31,8 @@ import { go } from './orders.js';
 const TOTAL_MS = 1800_000;
 /** The latest closed months that the overview lists. */
 const LISTED_MONTHS = 3;
+/** The latest closed months that it lists while a row waits for the bank. */
+const WATCHED_MONTHS = 12;
 /** The most rows of a table. A filter finds the others. */
 const SHOWN_ROWS = 200;
 /** @type {Figure[]} */
@@ -56,7 +58,7 @@ function obstacleWords({ obstacles, has_runs: hasRuns, due }) {
 function summary(payees) {
   const { has_runs: hasRuns, orders, to_pay: toPay } = payees;
   const state = fen(toPay) > 0 ? 'due' : orders ? 'book' : 'none';
-  const sums = /** @type {const} */ (['waiting', 'paid', 'held', 'debt']).filter(name => fen(payees[name]) > 0);
+  const sums = /** @type {const} */ (['paid', 'waiting', 'held', 'debt']).filter(name => fen(payees[name]) > 0);
   const [first, ...more] = [
     ...(hasRuns ? [t(`payees.${state}`, { amount: money(toPay) })] : []),
     ...obstacleWords(payees),
@@ -80,10 +82,20 @@ function monthRow(month) {
   return h('li', h('span.muted', monthWords(month)), words, link);
 }
 
-/** @type {(closed: string[], shown: string) => Element} The latest closed months, and the one that is shown. */
+/** @type {(month: string) => Promise<boolean>} If the desk cannot tell, the month's own row says why. */
+const isWaiting = month =>
+  request(`/desk/payees/${month}/waiting`).then(
+    found => found.is_waiting,
+    () => true,
+  );
+
+/** @type {(closed: string[], shown: string) => Element} The latest closed months, the one that is shown, and unanswered ones. */
 export function payeesTask(closed, shown) {
   const listed = closed.filter((month, at) => month === shown || at >= closed.length - LISTED_MONTHS);
-  return h('div.payees', section(t('payees.title'), h('ol.todo.ours', listed.map(monthRow))));
+  const rows = h('ol.todo.ours', listed.map(monthRow));
+  const older = closed.slice(-WATCHED_MONTHS).filter(month => !listed.includes(month));
+  Promise.all(older.map(isWaiting)).then(waits => rows.prepend(...older.filter((_, at) => waits[at]).map(monthRow)));
+  return h('div.payees', section(t('payees.title'), rows));
 }
 
 /** @type {(payee: Payee, remark?: ?string|false) => Element} */

@@ -16,6 +16,7 @@ import { fieldsOf, refusalOf } from './steps.js';
 
 /** The most rows that are in view beside the buttons. More are behind a summary. */
 const SHOWN_ROWS = 5;
+const WAITING = 'DISBURSEMENT_STATE_ORDERED';
 
 /** @param {Item} item */
 const monthOf = item => fieldsOf(item.steps[0]).month;
@@ -42,7 +43,7 @@ function table(entries) {
   return entries.length <= SHOWN_ROWS ? rows : h('details', summary, rows);
 }
 
-/** @type {(entries: Entry[]) => string} */
+/** @type {(entries: {amount: number}[]) => string} */
 const totalWords = entries => t('run.total', { count: count(entries.length), amount: yuan(sum(entries)) });
 
 /** @param {Item} item */
@@ -51,20 +52,27 @@ const backOf = item => ({ href: monthLink(monthOf(item), 'payees'), label: t('ru
 /** @type {(item: Item) => Promise<Explanation>} */
 async function explainRun(item) {
   const payees = await payeesFor(item);
-  const names = new Map([...(payees?.rows || [])].map(row => [row.institution, row.name]));
+  const rows = new Map([...(payees?.rows || [])].map(row => [row.institution, row]));
   const states = new Map(payees?.disbursements.map(row => [keyOf(row), row.state]));
   const isSent = item.state === 'done' || item.state === 'partly_done';
   const entries = item.steps.map(step => {
     const { area, institution, ordinal, amount } = fieldsOf(step);
     const state = isSent && states.get(keyOf({ area, institution, ordinal }));
     const remark = fen(amount) === 0 ? t('run.empty') : state ? t(`payees.${state}`) : '';
-    const name = names.get(institution) || '';
-    return { area, institution, name, amount: fen(amount), remark, refusal: refusalText(step) };
+    const { name = '', suspension = null } = rows.get(institution) || {};
+    const suspended = state === WAITING && suspension ? t('payees.suspended', { file: suspension }) : '';
+    return { area, institution, name, amount: fen(amount), remark, suspended, refusal: refusalText(step) };
   });
   const transfers = entries.filter(entry => entry.amount > 0 && !entry.refusal);
   const leftOut = entries.filter(entry => entry.refusal);
   const later = isSent ? 0 : (payees?.orders || 0) - entries.length;
-  const formats = ['xlsx', 'csv'].map(format => ({ label: t(`run.${format}`), path: `/desk/runs/${item.id}/${format}` }));
+  const formats = ['xlsx', 'csv'].map(format => ({
+    label: t(`run.${format}`),
+    path: `/desk/runs/${item.id}/${format}`,
+  }));
+  const stopped = entries
+    .filter(entry => entry.suspended)
+    .map(entry => h('p.warning', t('run.suspended', { payee: entry.name || entry.institution, why: entry.suspended })));
   const hasFile = isSent && transfers.length > 0 && worksAs('finance', 'approver', 'auditor');
   return {
     will: [
@@ -78,7 +86,7 @@ async function explainRun(item) {
       [t('run.sum'), totalWords(transfers)],
       leftOut.length > 0 && [t('run.left'), t('run.left.more', { total: totalWords(leftOut) })],
     ],
-    details: h('div.entries', hasFile && fileButtons(formats), table(entries)),
+    details: h('div.entries', stopped, hasFile && fileButtons(formats), table(entries)),
     notes: [transfers.length > 0 && t('run.next')],
     back: backOf(item),
   };
@@ -99,6 +107,8 @@ async function explainResults(item) {
     const found = entries.filter(entry => entry.failed === failed && !entry.refusal);
     return payees ? totalWords(found) : count(found.length);
   }
+  const answered = new Set(item.steps.map(step => keyOf(fieldsOf(step))));
+  const unanswered = (payees?.disbursements || []).filter(row => row.state === WAITING && !answered.has(keyOf(row)));
   const hasFailures = entries.some(entry => entry.failed);
   return {
     will: [t('run.results.will'), hasFailures && h('b', t('run.results.failed'))],
@@ -106,6 +116,7 @@ async function explainResults(item) {
       [t('entry.month'), monthWords(monthOf(item))],
       [t('payees.DISBURSEMENT_STATE_PAID'), wordsFor(false)],
       [t('payees.DISBURSEMENT_STATE_FAILED'), wordsFor(true)],
+      unanswered.length > 0 && [t(`payees.${WAITING}`), totalWords(unanswered.map(row => ({ amount: fen(row.amount) })))],
     ],
     // The failures come first, because they are paid again.
     details: payees && h('div.entries', table(entries.sort((one, other) => Number(other.failed) - Number(one.failed)))),

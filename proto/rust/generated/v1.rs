@@ -12911,6 +12911,9 @@ pub struct Reduction {
     /// that again.
     #[prost(string, tag = "6")]
     pub waived: ::prost::alloc::string::String,
+    /// How much more stands for it now than at the end of the month, in yuan.
+    #[prost(string, tag = "7")]
+    pub raised: ::prost::alloc::string::String,
 }
 impl ::prost::Name for Reduction {
     const NAME: &'static str = "Reduction";

@@ -168,7 +168,7 @@ test('a person has one row for each bill as it stands, and its present amount fi
   await suzhou.visit(`person/${family.donor}`);
   assert.deepEqual(
     await rowsOf(suzhou, '亲属的消费记录'),
-    ['A2 – 500.00 本人实付 450.00 50.00 有追回', 'A1 – – – 已撤销'],
+    ['A2 – 500.00 其中本人共济 450.00 50.00 有追回', 'A1 – – – 已撤销'],
     "the donor's office does not see the amount of a bill",
   );
   await suzhou.inspectBoth('bills-donor');
@@ -183,8 +183,8 @@ test('a donor who shares a bill sees her part, and a search goes beyond the firs
   assert.equal((await rowsOf(maker, '亲属的消费记录')).length, 20);
   await maker.fill('按金额查找', '250');
   await maker.page.keyboard.press('Enter');
-  await maker.page.getByText('本人实付').waitFor();
-  assert.deepEqual(await rowsOf(maker, '亲属的消费记录'), ['B 250.00 250.00 本人实付 150.00 – 已结算']);
+  await maker.page.getByText('其中本人共济').waitFor();
+  assert.deepEqual(await rowsOf(maker, '亲属的消费记录'), ['B 250.00 250.00 其中本人共济 150.00 – 已结算']);
 });
 
 test('a bill says why cash is left, also if its last revision has moved no money', async () => {

@@ -356,7 +356,7 @@ test('a city sees and downloads only its own lines, and nobody gets buttons that
   for (const clerk of [city, viewer, jiangsu.approver]) {
     assert.match(await look(clerk), /应付[^]*河南/);
     assert.equal(await clerk.page.locator('[data-action]').count(), 0);
-    assert.equal(await clerk.page.locator('.downloads').count(), clerk === viewer ? 0 : 2);
+    assert.equal(await clerk.page.locator('.downloads').count(), clerk === viewer ? 0 : 1);
     assert.match(await look(clerk, `month/${MONTH}/pay/32/41`), /无权/);
   }
   assert.equal(await refusalOf(viewer, 'order.xlsx'), '403 WRONG_ROLE');
@@ -407,7 +407,7 @@ test('all provinces are paid with one approval, and the nation sees that all is 
   await bothRead({ paid: 950, received: 250 });
   for (const { finance: clerk } of [jiangsu, henan, nation]) {
     assert.match(await look(clerk), /含所有月份/);
-    assert.equal(await clerk.page.locator(`.todo a[href*="${MONTH}"]`).count(), 0);
+    assert.equal(await clerk.page.locator(`.todo a[href*="${MONTH}"]:not([href$=payees])`).count(), 0);
   }
   assert.equal(query('fund', '32').fund.balance, '700.00');
 });

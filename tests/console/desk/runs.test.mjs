@@ -56,7 +56,12 @@ before(async () => {
   submit({ caller: { province: '32' }, fund_quota: { relation, amount: '90000.00', reference: 'DJ-1' } });
   submit({
     caller: henan,
-    register_institution: { institution: PHARMACY, kind: 'INSTITUTION_KIND_PHARMACY', area: '410100', wallet_open: true },
+    register_institution: {
+      institution: PHARMACY,
+      kind: 'INSTITUTION_KIND_PHARMACY',
+      area: '410100',
+      wallet_open: true,
+    },
   });
   bill(PHARMACY, 'A', '4380.00');
   bill(PHARMACY, 'B', '125.50');
@@ -133,7 +138,9 @@ async function load(month, content) {
 
 /** @param {string} [failing] The bank pays the file of the run on the screen, except to one code. Returns its answer. */
 async function transfer(failing) {
-  const lines = String(await download('下载拨付清单（csv）')).trim().split('\r\n');
+  const lines = String(await download('下载拨付清单（csv）'))
+    .trim()
+    .split('\r\n');
   const rows = lines.slice(1).map(line => line.replace(/["\t]/g, '').split(','));
   const answers = rows.map(([reference, , , , code, , amount]) => {
     if (code !== failing) bank.set(code, (bank.get(code) || 0) + Math.round(Number(amount) * 100));
@@ -250,13 +257,19 @@ test('a suspension holds back what an appeal has won, and then the pharmacy has 
 test('an appeal against a recovery of a closed month is paid with the month of the appeal', async () => {
   submit({ caller: henan, withdraw_recovery: { recovery, file: 'SS-3' } });
   assert.equal(await look(THIRD), '30.00 0.00 0.00 30.00 0.00 0.00 0.00');
+  // The appeal outweighs this recovery of a paid bill, so the pharmacy owes nothing.
+  submit({ caller: henan, recover: { payment: payments.B, file: 'JC-4' } });
+  assert.equal(await look(THIRD), '30.00 0.00 125.50 30.00 0.00 0.00 0.00');
   const running = dayAt(Date.now()).slice(0, 7);
   await close(running, tenth(-1));
   gongji(['statement', 'build', running, '--province', '41', '--out', path('statement')]);
   const page = readFileSync(`${path('statement')}/gongji-${running}-41-payees.csv`, 'utf8').replace(/["\t]/g, '');
-  const [heads, ...rows] = page.trim().split('\r\n').map(line => line.split(','));
+  const [heads, ...rows] = page
+    .trim()
+    .split('\r\n')
+    .map(line => line.split(','));
   assert.deepEqual(
     rows.map(row => [row[2], row[heads.indexOf('本次应付 to pay')]]),
-    [[PHARMACY, '4380.00']],
+    [[PHARMACY, '4254.50']],
   );
 });

@@ -23,6 +23,7 @@ use proto::v1::{self as pb, DisbursementState};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use spreadsheet::{Input, yuan};
+use statement::PAGE_ROWS;
 use statement::payees::{Payees, Row, Standing, run};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -58,6 +59,18 @@ pub async fn payees(
         "rows": payees.institutions().map(|row| describe_row(&payees, row)).collect::<Value>(),
         "disbursements": transfers().map(|row| describe_disbursement(standing, row)).collect::<Value>(),
     })))
+}
+
+/// Whether a row of the month's runs waits for the bank. Unlike [`payees`], this does not scan the month.
+pub async fn waiting(
+    State(desk): State<Arc<Desk>>,
+    Extension(clerk): Extension<Clerk>,
+    Path(month): Path<String>,
+) -> Result<Response> {
+    let Finance { client, owner, .. } = Finance::of(&desk, &clerk, &month)?;
+    let rows = client.disbursements(&month).paid_by(owner.to_string()).page_size(PAGE_ROWS).all().await?;
+    let is_waiting = rows.iter().any(|row| row.state() == DisbursementState::Ordered);
+    Ok(json_response(&json!({"is_waiting": is_waiting})))
 }
 
 fn describe_row(payees: &Payees, row: &Row) -> Value {

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// A month of the clerk's office, and a client that reads it on the clerk's behalf.
 pub struct Finance {
-    client: Client,
+    pub client: Client,
     month: Month,
     pub owner: Owner,
 }

@@ -1,8 +1,8 @@
 //! What the ledger says today about the payees of a month: their accounts, their lowered bills, and whether
 //! they can be paid.
 
-use crate::data::Owner;
 use crate::PAGE_ROWS;
+use crate::data::Owner;
 use crate::error::{BuildError, invalid};
 use client::Client;
 use ledger::query::disbursements::PayeeKey;
@@ -37,7 +37,7 @@ pub struct AreaRuns {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Account {
     /// What the ledger's account has unpaid, without the due of this month.
-    unpaid: i128,
+    pub(super) unpaid: i128,
     /// True if the ledger's account has this month.
     pub has_month: bool,
     /// The number of its last disbursement.
@@ -46,6 +46,8 @@ pub struct Account {
     pub reduced: i128,
     /// The recoveries among that.
     pub recovered_since: i128,
+    /// How much more stands for its other bills. That is paid with a later month, but lowers a debt at once.
+    raised: i128,
     /// The recovered aid that it has stopped claiming within the month.
     pub waived: i128,
     /// What the month's runs have paid it or have ordered, less what it has repaid.
@@ -114,6 +116,7 @@ impl Standing {
         for bill in lowered.into_values() {
             let account = standing.account_mut(&bill.area, &bill.institution)?;
             account.reduced += fen(&bill.reduced)?;
+            account.raised += fen(&bill.raised)?;
             account.recovered_since += fen(&bill.recovered)?;
             account.waived += fen(&bill.waived)?;
         }
@@ -148,7 +151,7 @@ impl Standing {
         let account = self.account(payee);
         let balance = account.unpaid + due - account.reduced;
         Some(match balance {
-            ..=0 => Balance { debt: -balance, ..Balance::default() },
+            ..=0 => Balance { debt: (-balance - account.raised).max(0), ..Balance::default() },
             _ if self.suspension(institution).is_some() => Balance { held: balance, ..Balance::default() },
             _ => Balance { to_pay: balance, ..Balance::default() },
         })

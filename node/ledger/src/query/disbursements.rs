@@ -1,12 +1,13 @@
 //! What an area needs, beside the movements of a closed month, to pay its institutions: their accounts, their
 //! disbursements, and the bills that they no longer claim in full (rule `disbursement-amount`).
 
-use crate::id::{Area, Institution, PaymentId, Position};
+use crate::id::{Area, Institution, PaymentId, Position, RefundId};
 use crate::money::Fen;
 use crate::stamp::Month;
 use crate::state::{DisbursementRecord, Payee, PayeeAccount, PaymentNo, RefundRecord, Selection, State};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use core::iter::successors;
 use core::ops::Bound::{Excluded, Included};
 
 /// An area with one of its institutions.
@@ -53,6 +54,8 @@ pub struct Reduction {
     pub payee: PayeeKey,
     /// How much less stands for it now than at the end of the month.
     pub reduced: Fen,
+    /// How much more stands for it now than at the end of the month.
+    pub raised: Fen,
     /// The part of `reduced` that agencies have recovered.
     pub recovered: Fen,
     /// The recovered aid that the institution has stopped claiming within the month, in fen. It is below zero
@@ -134,7 +137,10 @@ fn lowered(state: &State, month: Month, payment: PaymentNo, rare: &RareChanges) 
     // A revision that raises a bill refunds its payment and makes a new one, which is no reduction.
     let last = last_of_bill(state, payment);
     let replacement = &state.payments[last];
+    let last_refunded = record.last_refund.map(|refund| state.refunds[refund].at.month());
+    // A bill that was cancelled in one month, and is settled again in a later one, is a new bill of that.
     let is_replaced = replacement.at.month() > month
+        && last_refunded.is_some_and(|refunded| refunded > month && refunded >= month_settled(state, last))
         && state.effective_area(replacement.area) == state.effective_area(record.area);
     let paid_again = if is_replaced {
         replacement.unrefunded().saturating_sub(replacement.unrefunded_cash())
@@ -145,15 +151,25 @@ fn lowered(state: &State, month: Month, payment: PaymentNo, rare: &RareChanges) 
     let has_debt = last == payment || refunded > 0;
     let debt = rare.debts.get(&last).filter(|_| has_debt).copied().unwrap_or(0);
 
-    let reduced = at_least_zero(refunded - i128::from(paid_again.get()) - debt);
+    let lost = refunded - i128::from(paid_again.get()) - debt;
+    let reduced = at_least_zero(lost);
     let waived = rare.waived.get(&payment).copied().unwrap_or(0);
     Some(Reduction {
         payment: state.payments.key(payment),
         payee: (state.effective_area_in(record.area, month), institution),
         reduced,
+        raised: at_least_zero(-lost),
         recovered: at_least_zero(recovered - debt.max(0)).min(reduced),
         waived,
     })
+}
+
+/// The month of a payment, or of the first one that it has replaced by raising the bill.
+fn month_settled(state: &State, payment: PaymentNo) -> Month {
+    let replaced = |payment: &PaymentNo| {
+        state.refunds.get(RefundId(state.payments.key(*payment).0)).map(|refund| refund.payment)
+    };
+    state.payments[successors(Some(payment), replaced).last().unwrap_or(payment)].at.month()
 }
 
 /// What a refund has taken from the payee, or below zero what an undoing has given back, and the refund.

@@ -129,7 +129,9 @@ impl Model {
     pub fn stated(&self, key: BillKey) -> u64 {
         let claimed =
             self.last_payment(key).and_then(|last| self.claims.get(&last)).map_or(0, |claim| claim.open);
-        let recovered = self.deducted(key) + claimed;
+        // The rest of a claim is money of the own account.
+        let most = self.recoveries(key).map_or(0, |recoveries| recoveries.sum.get());
+        let recovered = most.min(self.deducted(key) + claimed);
         match self.aid(self.last_payment(key)) {
             0 => self.revisions.get(&key).map_or(recovered, |(last, _)| recovered.min(last.amount.get())),
             net => net + recovered,

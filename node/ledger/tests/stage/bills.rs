@@ -89,7 +89,9 @@ pub fn payees(stage: &Stage, name: &str, of: &str, out: &mut String) -> Result<(
     for bill in disbursements::reductions(state, month, &areas, None, usize::MAX).bills {
         let (name, reduced, recovered) =
             (record_name(stage, bill.payment.0), bill.reduced.get(), bill.recovered.get());
-        writeln!(out, "{name}: reduced {reduced}, recovered {recovered}, waived {}", bill.waived)
+        let raised =
+            if bill.raised.is_zero() { String::new() } else { format!(", raised {}", bill.raised.get()) };
+        writeln!(out, "{name}: reduced {reduced}, recovered {recovered}, waived {}{raised}", bill.waived)
             .expect("text");
     }
     Ok(())

@@ -60,5 +60,6 @@ pub fn reduction_to_proto(bill: &Reduction) -> pb::Reduction {
         reduced: bill.reduced.write(),
         recovered: bill.recovered.write(),
         waived: format_signed_yuan(bill.waived),
+        raised: bill.raised.write(),
     }
 }
