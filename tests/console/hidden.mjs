@@ -14,6 +14,8 @@ export const HIDDEN_PATHS = {
     /v1/provinces/{province}/accounts /v1/provinces/{province}/book-accounts`,
   'They serve gateways, loads and operators.': '/v1/person-keys /v1/restore',
   'Supervisors read it at the desk.': '/v1/months/{month}/aid /v1/months/{month}/lowered-bills',
+  'The desk reads them for finance.': `/v1/months/{month}/payment-runs /v1/months/{month}/payee-accounts
+    /v1/months/{month}/disbursements /v1/months/{month}/reductions`,
   'Auditors ask for senders with `gongji query decisions`.': '/v1/decisions /v1/decisions/{decision}',
 };
 
@@ -31,6 +33,7 @@ export const HIDDEN_FIELDS = {
   // Persons and payments.
   'The sources, their frozen sums and their rows say the same.': 'Person.donors,holds Account.offers Relation.sequence Grant.relation,state',
   'The list of what was added to quotas has these times.': 'Account.raised_on,raises Relation.raised_at',
+  "They are read only if the reader may not see the relative's record.": 'Relation.donor_area,beneficiary_area',
   'The desk names a clerk with it.': 'Grant.decision',
   'Retained money is a part of other sums, so the page names only the day on which it is free.': 'RetainedMoney.relation,amount',
   "The relation's own record, and its money, say the same.": 'RelationMoney.unused Relation.limit,used,held,returned BillPayer.relation',

@@ -116,7 +116,10 @@ async function explainResults(item) {
       [t('entry.month'), monthWords(monthOf(item))],
       [t('payees.DISBURSEMENT_STATE_PAID'), wordsFor(false)],
       [t('payees.DISBURSEMENT_STATE_FAILED'), wordsFor(true)],
-      unanswered.length > 0 && [t(`payees.${WAITING}`), totalWords(unanswered.map(row => ({ amount: fen(row.amount) })))],
+      unanswered.length > 0 && [
+        t(`payees.${WAITING}`),
+        totalWords(unanswered.map(row => ({ amount: fen(row.amount) }))),
+      ],
     ],
     // The failures come first, because they are paid again.
     details: payees && h('div.entries', table(entries.sort((one, other) => Number(other.failed) - Number(one.failed)))),

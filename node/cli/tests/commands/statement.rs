@@ -142,7 +142,7 @@ async fn payees_get_what_each_month_has_moved_less_recoveries() {
     cluster.done(cluster.national().set_time_back()).await;
 
     set(&cluster.clock, NOVEMBER + 31 * 24 * HOUR);
-    // A recovery in December stands beside the month of its payment, and a suspension beside both.
+    // A recovery in December stands beside each month from its payment on, and so does a suspension.
     let recover = pb::Recover { payment, amount: Some("5.00".into()), file: "ZH-2".into() };
     cluster.done(cluster.acting_as(Caller::agency(ZHENGZHOU)).call(recover)).await;
     let party = Some(pb::Party { who: Some(pb::party::Who::Institution(HOSPITAL.into())) });
@@ -150,7 +150,7 @@ async fn payees_get_what_each_month_has_moved_less_recoveries() {
     cluster.done(cluster.acting_as(Caller::province("41")).call(suspend)).await;
     for (month, expected) in [
         ("2026-10", ",2,6.00,6.00,0.00,6.00,0.00,4.00,ZH-1,5.00,ZH-3,0.00"),
-        ("2026-11", ",1,100.00,100.00,0.00,100.00,0.00,0.00,,0.00,ZH-3,0.00"),
+        ("2026-11", ",1,100.00,100.00,0.00,100.00,0.00,0.00,,5.00,ZH-3,0.00"),
     ] {
         cluster.done(cluster.national().close_period(month)).await;
         let out = dir.path().join(month);
