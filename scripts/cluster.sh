@@ -9,13 +9,13 @@
 #   scripts/cluster.sh stop          stops them; their data stays
 #   scripts/cluster.sh clean         stops them and deletes their data
 # GONGJI: the program (default: target/debug/gongji, built when missing). DIR: data and certificates (default:
-# /tmp/gongji-cluster). PORT: the nodes listen at ports from this one on (default: 7710).
+# /var/tmp/gongji-cluster). PORT: the nodes listen at ports from this one on (default: 7710).
 set -eu
 . "$(dirname "$0")/help.sh"
 called_in=$PWD
 cd "$(dirname "$0")/.."
 GONGJI=${GONGJI:-target/debug/gongji}
-DIR=${DIR:-/tmp/gongji-cluster}
+DIR=${DIR:-/var/tmp/gongji-cluster}
 PORT=${PORT:-7710}
 [ -x "$GONGJI" ] || cargo build
 
