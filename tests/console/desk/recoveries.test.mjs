@@ -128,7 +128,7 @@ test('the case shows the suspension, and finance sees both beside what the close
   const [heads, row] = sheetsOf(await download(finance, '下载拨付表'))['拨付'].slice(2);
   assert.deepEqual(
     ['本月发生额', '此后追回', '本次应付', '暂缓支付', '暂停结算文号'].map(head => row[heads.indexOf(head)]),
-    ['5700', '5548', '0', '151.99', 'JC-2'],
+    ['5700', '5548', '', '151.99', 'JC-2'],
   );
   await finance.close();
 });

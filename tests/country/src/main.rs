@@ -28,6 +28,7 @@ mod integration;
 mod judge;
 mod money;
 mod operator;
+mod pages;
 mod parties;
 mod replacement;
 mod restore;

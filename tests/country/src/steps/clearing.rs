@@ -6,6 +6,7 @@ use crate::deployment::desk::Clerk;
 use crate::deployment::ledger::Role;
 use crate::deployment::programs::Invocation;
 use crate::money::{self, Fen, fen, items, text, yuan};
+use crate::pages::{StatementRow, read_page};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::Cursor;
@@ -13,9 +14,6 @@ use tests::program;
 use time::Date;
 
 pub const PAYMENT_RECALLED: &str = "the payment of a clearing line is recalled, and entered again";
-
-/// A row of a statement, by the English parts of its headings.
-type StatementRow = BTreeMap<String, String>;
 
 pub async fn clear(country: &mut Country, first_day: Date) {
     let month = calendar::month(first_day);
@@ -136,15 +134,4 @@ async fn statement(country: &Country, month: &str, province: &'static str) -> [V
     ["provinces", "payees"].map(|page| {
         read_page(files.by_name(&format!("gongji-{month}-{province}-{page}.csv")).expect("a page"))
     })
-}
-
-pub(super) fn read_page(file: impl std::io::Read) -> Vec<StatementRow> {
-    let mut reader = csv::Reader::from_reader(file);
-    let english = |heading: &str| heading.split_once(' ').expect("two languages").1.to_owned();
-    let headings: Vec<String> = reader.headers().expect("headings").iter().map(english).collect();
-    let rows = reader.records().map(|record| {
-        let cells = record.expect("a row").iter().map(|cell| cell.trim().to_owned()).collect::<Vec<_>>();
-        headings.iter().cloned().zip(cells).collect()
-    });
-    rows.collect()
 }

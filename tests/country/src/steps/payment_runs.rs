@@ -4,6 +4,7 @@ use crate::country::Country;
 use crate::deployment::desk::Clerk;
 use crate::deployment::ledger::Role;
 use crate::money::{self, fen, items, text};
+use crate::pages::read_page;
 use crate::parties::clerks::{Request, Team};
 use crate::parties::rows::institution;
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -42,7 +43,7 @@ pub async fn pay_institutions(country: &mut Country, month: &str, province: &'st
 fn transfer(country: &mut Country, file: &[u8]) -> (String, money::Fen) {
     let mut answer = "拨付单号,金额,结果\n".to_owned();
     let mut sum = 0;
-    for row in super::clearing::read_page(file) {
+    for row in read_page(file) {
         let amount = money::parse(&row["amount"]);
         let has_failed = country.chance(0.15);
         if has_failed {
