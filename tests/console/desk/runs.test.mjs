@@ -13,8 +13,8 @@ import { sheetsOf } from './workbook.mjs';
 
 const PHARMACY = 'P41010000001';
 const HOSPITAL = HOSPITALS[410100];
-/** The number of further pharmacies in the last month. `PAYEES=5000` times a full run. */
-const PAYEES = Number(process.env.PAYEES || 3);
+/** The number of pharmacies in the last month. `PAYEES=5000` times a full run. */
+const PAYEES = Number(process.env.PAYEES || 4);
 const patient = randomUUID();
 const henan = { province: '41' };
 
@@ -73,7 +73,7 @@ before(async () => {
   bill(PHARMACY, 'D', '200.00');
   await close(SECOND, tenth(1));
   bill(PHARMACY, 'E', '30.00');
-  const codes = Array.from({ length: PAYEES }, (_, at) => `P4103${String(at).padStart(7, '0')}`);
+  const codes = Array.from({ length: PAYEES - 1 }, (_, at) => `P4103${String(at).padStart(7, '0')}`);
   const kind = 'INSTITUTION_KIND_PHARMACY';
   submit(
     ...codes.map(institution => ({
@@ -213,7 +213,7 @@ test('a failed row returns in the next run, which no later month can skip', asyn
 test('a recovery before the approval takes the row out of the run, and leaves a debt', async context => {
   let began = Date.now();
   /** @param {string} step */
-  const lap = step => context.diagnostic(`${PAYEES + 1} payees, ${step}: ${-began + (began = Date.now())} ms`);
+  const lap = step => context.diagnostic(`${PAYEES} payees, ${step}: ${-began + (began = Date.now())} ms`);
   await draftRun(THIRD);
   lap('page and draft');
   const run = await send();
@@ -225,7 +225,7 @@ test('a recovery before the approval takes the row out of the run, and leaves a 
   lap('file');
   await record(THIRD, answer);
   lap("the bank's answer, with its approval");
-  assert.deepEqual([bank.get(PHARMACY), bank.size], [325_50, 2 + PAYEES]);
+  assert.deepEqual([bank.get(PHARMACY), bank.size], [325_50, 1 + PAYEES]);
   assert.equal(await look(THIRD), '30.00 0.00 200.00 0.00 0.00 0.00 170.00');
   assert.match(await finance.text('main header'), /机构欠款 170\.00 元/);
   await finance.inspect('payees-debt');
