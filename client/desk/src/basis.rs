@@ -118,7 +118,8 @@ async fn read_record(
     Ok(facts.unwrap_or_default())
 }
 
-/// Reads the rows of a payment run, which are all of one month, as a new run would have them.
+/// Reads the rows of a payment run, which are all of one month, as a new run would have them. A row that no
+/// run could have is null, which matches no draft.
 async fn read_orders(client: &Client, office: &str, month: &str, records: &[Record]) -> Result<Vec<Value>> {
     let month = wire::month_from_proto("month", month).map_err(|_| Error::not_found())?;
     let owner = Owner::from_code(office).ok_or_else(Error::not_found)?;

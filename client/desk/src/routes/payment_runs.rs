@@ -161,7 +161,9 @@ pub async fn download_run(
         return Err(Error::new(StatusCode::CONFLICT, "NOTHING_TO_PAY", text));
     }
     let sum: i128 = waiting.iter().filter_map(|row| yuan::parse(&row.amount)).sum();
-    let (count, figure, capitals) = (waiting.len(), yuan::format_grouped(sum), yuan::format_in_words(sum));
+    let count = waiting.len();
+    let figure = yuan::format_grouped(sum);
+    let capitals = yuan::format_in_words(sum);
     let list =
         run::list(format!("{}　{month}　共 {count} 笔 {figure} 元（{capitals}）", finance.owner.name()));
     let rows: Vec<_> = waiting.into_iter().map(|row| run::cells(&standing, row)).collect();

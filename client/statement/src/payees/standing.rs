@@ -83,7 +83,8 @@ impl Standing {
     /// # Errors
     /// The nodes do not answer, or refuse the reader.
     pub async fn read(client: &Client, month: Month, owner: Owner) -> Result<Standing, BuildError> {
-        let (name, office) = (wire::format_month(month), owner.to_string());
+        let name = wire::format_month(month);
+        let office = owner.to_string();
         let mut standing = Standing::default();
         for run in client.payment_runs(&name).paid_by(&office).page_size(PAGE_ROWS).all().await? {
             standing.areas.insert(area_of(&run.area)?, AreaRuns::read(client, month, &run).await?);
