@@ -11,8 +11,7 @@ const PAGE_BYTES: usize = 4 << 20;
 /// A digest of the records that a ledger holds now. The ledger's own digest also depends on its history.
 pub fn content_digest(state: &State) -> Digest {
     state.parts().iter().fold(Digest::default(), |sum, part| {
-        let mut bytes = Vec::new();
-        part.write(&mut bytes);
+        let bytes = part.bytes().expect("a part that is there");
         sum.plus(Digest::of(part.name(), &bytes))
     })
 }

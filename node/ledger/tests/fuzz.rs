@@ -112,7 +112,7 @@ fn fuzz_parts() {
     let joined = |part: &Part| {
         let mut bytes = vec![part.name().len() as u8];
         bytes.extend_from_slice(part.name());
-        part.write(&mut bytes);
+        bytes.extend(part.bytes().expect("a part that is there"));
         bytes
     };
     let samples: Vec<Vec<u8>> = state().parts().iter().map(joined).collect();

@@ -55,11 +55,8 @@ fn transaction(call: Call) -> Transaction {
 
 /// The names and the stored bytes of all parts.
 fn parts(state: &State) -> Vec<(Vec<u8>, Vec<u8>)> {
-    let written = |part: &ledger::state::Part| {
-        let mut bytes = vec![];
-        assert!(part.write(&mut bytes), "a part that is there");
-        (part.name().to_vec(), bytes)
-    };
+    let written =
+        |part: &ledger::state::Part| (part.name().to_vec(), part.bytes().expect("a part that is there"));
     state.parts().iter().map(written).collect()
 }
 

@@ -188,7 +188,7 @@ pub fn retry_blocking<T>(mut query: impl FnMut(Attempt) -> T) -> T {
     loop {
         match run_attempt(&held, || query(Attempt(()))) {
             Ok(answer) => return answer,
-            Err(Miss(fetches)) => _ = read_in_parallel(&fetches, |fetch| fetch()),
+            Err(Miss(fetches)) => read_in_parallel(&fetches, |fetch| fetch(), drop),
         }
     }
 }

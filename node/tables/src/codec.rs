@@ -1,5 +1,6 @@
 //! Encodes stored values: a version byte, and then bincode with fixed-width integers. No other file uses
-//! bincode.
+//! bincode. One decoder of our own reads it and the extended encoding (`codec/read.rs`), because most of a cache
+//! miss is spent on the records before the wanted one.
 //!
 //! A struct may get more fields after a release ([`later`]). Only values in which such a field is set take
 //! the extended encoding, [`EXTENDED_VERSION`]. All others keep their bytes, so programs without these fields
@@ -8,14 +9,14 @@
 //! Every value has exactly one encoding, and decoding checks that all bytes were used.
 
 mod extended;
+mod read;
 #[cfg(test)]
 mod tests;
 
 use alloc::vec::Vec;
-use bincode::config::{Configuration, Fixint, Limit, LittleEndian};
 use core::fmt;
 use core::marker::PhantomData;
-use extended::Input;
+use read::{Input, Malformed};
 use serde::de::{DeserializeOwned, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -27,9 +28,6 @@ pub const EXTENDED_VERSION: u8 = 5;
 
 /// The largest value that is decoded, in bytes.
 pub const MAX_VALUE_BYTES: usize = 16 << 20;
-
-const CONFIG: Configuration<LittleEndian, Fixint, Limit<MAX_VALUE_BYTES>> =
-    bincode::config::legacy().with_limit::<MAX_VALUE_BYTES>();
 
 /// The reason why bytes are not a value of the expected type.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,6 +57,12 @@ impl fmt::Display for DecodeError {
 }
 
 impl core::error::Error for DecodeError {}
+
+impl From<Malformed> for DecodeError {
+    fn from(_: Malformed) -> DecodeError {
+        DecodeError::Layout
+    }
+}
 
 /// Appends a value without a version byte, unless it needs the extended encoding.
 pub fn append<T: Serialize>(value: &T, out: &mut Vec<u8>) {
@@ -221,19 +225,8 @@ pub mod later {
 }
 
 /// Decodes a value from exactly these bytes, without a version.
-pub fn from_bytes<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, DecodeError> {
-    let value = decode_prefix(&mut bytes)?;
-    match bytes.len() {
-        0 => Ok(value),
-        trailing => Err(DecodeError::Trailing(trailing)),
-    }
-}
-
-/// Decodes the first value of these bytes, and advances the slice past it.
-pub(crate) fn decode_prefix<T: DeserializeOwned>(bytes: &mut &[u8]) -> Result<T, DecodeError> {
-    let (value, used) = bincode::serde::decode_from_slice(bytes, CONFIG).map_err(|_| DecodeError::Layout)?;
-    *bytes = &bytes[used..];
-    Ok(value)
+pub fn from_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
+    read_exactly::<false, _>(bytes, Input::read_value)
 }
 
 /// Encodes a value, with the version byte first.
@@ -263,23 +256,24 @@ pub fn copy_into(bytes: &[u8], out: &mut Vec<u8>) {
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     match bytes.split_first() {
         Some((&VERSION, rest)) => from_bytes(rest),
-        _ => decode_extended(bytes, Input::read_value),
+        Some((&EXTENDED_VERSION, rest)) => read_exactly::<true, _>(rest, Input::read_value),
+        _ => Err(DecodeError::Version(bytes.first().copied())),
     }
 }
 
-/// Decodes bytes in the extended encoding.
-fn decode_extended<'a, T>(
+/// Lets `read` decode the bytes after a version, and checks that it has used them all.
+fn read_exactly<'a, const IS_EXTENDED: bool, T>(
     bytes: &'a [u8],
-    read: impl FnOnce(&mut Input<'a>) -> Result<T, DecodeError>,
+    read: impl FnOnce(&mut Input<'a, IS_EXTENDED>) -> Result<T, Malformed>,
 ) -> Result<T, DecodeError> {
-    let mut input = match bytes.split_first() {
-        Some((&EXTENDED_VERSION, rest)) => Input { bytes: rest, has_later_field: false },
-        other => return Err(DecodeError::Version(other.map(|(version, _)| *version))),
-    };
+    if bytes.len() > MAX_VALUE_BYTES {
+        return Err(DecodeError::Layout);
+    }
+    let mut input = Input::new(bytes);
     let value = read(&mut input)?;
     match input.bytes.len() {
         // A value without a later field must be in bincode, so that it has only one encoding.
-        0 if input.has_later_field && bytes.len() <= MAX_VALUE_BYTES => Ok(value),
+        0 if input.has_later_field || !IS_EXTENDED => Ok(value),
         0 => Err(DecodeError::Layout),
         trailing => Err(DecodeError::Trailing(trailing)),
     }
@@ -301,43 +295,39 @@ pub(crate) fn append_all<'a, T: Serialize + 'a>(
     }
 }
 
-/// Decodes the first `count` records written by [`append_all`]. The input may have at most `max_records`.
-pub(crate) fn decode_first_records<T: DeserializeOwned>(
-    bytes: &[u8],
-    count: usize,
-    max_records: usize,
-) -> Result<Vec<T>, DecodeError> {
-    let (read, rest): (fn(&mut Input<'_>) -> _, _) = match bytes.split_first().filter(|_| count < max_records)
-    {
-        Some((&VERSION, rest)) => (|input| decode_prefix(&mut input.bytes), rest),
-        Some((&EXTENDED_VERSION, rest)) => (|input| input.read_value(), rest),
-        _ => return decode_all(bytes, max_records),
-    };
-    let mut input = Input { bytes: rest, has_later_field: false };
-    let mut records = Vec::with_capacity(count);
-    while !input.bytes.is_empty() && records.len() < count {
-        records.push(read(&mut input)?);
+/// Decodes the records of [`append_all`]. It fails if there are more than 64, because a record of one byte
+/// may take hundreds in memory.
+pub(crate) fn decode_all<T: DeserializeOwned>(bytes: &[u8]) -> Result<Vec<T>, DecodeError> {
+    match bytes.split_first() {
+        Some((&VERSION, rest)) => read_exactly::<false, _>(rest, |input| read_records(input, u64::MAX)),
+        Some((&EXTENDED_VERSION, rest)) => {
+            read_exactly::<true, _>(rest, |input| read_records(input, u64::MAX))
+        }
+        _ => Err(DecodeError::Version(bytes.first().copied())),
     }
-    Ok(records)
 }
 
-/// Decodes the records of [`append_all`]. It fails if there are more than `max_records`, because a record of
-/// one byte may take hundreds in memory.
-pub(crate) fn decode_all<T: DeserializeOwned>(
-    bytes: &[u8],
-    max_records: usize,
-) -> Result<Vec<T>, DecodeError> {
-    let mut records = Vec::with_capacity(max_records);
-    if let Some((&VERSION, mut rest)) = bytes.split_first() {
-        while !rest.is_empty() && records.len() < max_records {
-            records.push(decode_prefix(&mut rest)?);
-        }
-        return if rest.is_empty() { Ok(records) } else { Err(DecodeError::Trailing(rest.len())) };
+/// Decodes those records of [`append_all`] whose bits are set in `wanted`. The bytes after the last one are
+/// not checked.
+pub(crate) fn decode_some<T: DeserializeOwned>(bytes: &[u8], wanted: u64) -> Result<Vec<T>, DecodeError> {
+    match bytes.split_first() {
+        Some((&VERSION, rest)) => Ok(read_records(&mut Input::<false>::new(rest), wanted)?),
+        Some((&EXTENDED_VERSION, rest)) => Ok(read_records(&mut Input::<true>::new(rest), wanted)?),
+        _ => Err(DecodeError::Version(bytes.first().copied())),
     }
-    decode_extended(bytes, |input| {
-        while !input.bytes.is_empty() && records.len() < max_records {
-            records.push(input.read_value()?);
+}
+
+fn read_records<const IS_EXTENDED: bool, T: DeserializeOwned>(
+    input: &mut Input<'_, IS_EXTENDED>,
+    mut wanted: u64,
+) -> Result<Vec<T>, Malformed> {
+    let mut records = Vec::with_capacity(wanted.count_ones() as usize);
+    while wanted != 0 && !input.bytes.is_empty() {
+        let record = input.read_value()?;
+        if wanted & 1 == 1 {
+            records.push(record);
         }
-        Ok(records)
-    })
+        wanted >>= 1;
+    }
+    Ok(records)
 }

@@ -1,10 +1,13 @@
 //! Parts: the units in which a node stores, transfers and repairs the state.
 
-use crate::codec;
+use crate::{Storage, codec};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 use serde::Serialize;
+
+/// The bytes of a chunk of persons or payments, roughly.
+const TYPICAL_CHUNK_BYTES: usize = 12 << 10;
 
 /// A part of the state at a moment: a chunk of a table, or a record of a map.
 ///
@@ -37,7 +40,10 @@ enum Content {
 
 /// A chunk that a part shares with the state.
 pub(super) trait SharedChunk: Send + Sync {
-    fn encode(&self, out: &mut Vec<u8>);
+    /// The storage, if some records are only there.
+    fn storage_of_evicted(&self) -> Option<&dyn Storage>;
+    /// Appends the records. `stored` has the chunk's part from that storage.
+    fn encode(&self, stored: Option<&[u8]>, out: &mut Vec<u8>);
 }
 
 impl fmt::Debug for Part {
@@ -110,13 +116,50 @@ impl Part {
         self.has_changed
     }
 
-    /// Appends the bytes to be stored. Returns false if the part must be removed.
-    pub fn write(&self, out: &mut Vec<u8>) -> bool {
-        match &self.content {
-            Content::Chunk(records) => records.encode(out),
-            Content::Bytes(bytes) => out.extend_from_slice(bytes),
-            Content::Removed => return false,
+    /// The bytes to be stored, or none if the part must be removed.
+    pub fn bytes(&self) -> Option<Vec<u8>> {
+        Part::bytes_of(core::slice::from_ref(self)).remove(0)
+    }
+
+    /// The bytes of several parts of one state. Their evicted records are read in parallel.
+    pub fn bytes_of(parts: &[Part]) -> Vec<Option<Vec<u8>>> {
+        let mut encoded = Vec::with_capacity(parts.len());
+        let mut storage = None;
+        let mut names = Vec::new();
+        let mut positions = Vec::new();
+        for (position, part) in parts.iter().enumerate() {
+            if let Some((its_storage, name)) = part.evicted_records() {
+                storage = Some(its_storage);
+                names.push(name);
+                positions.push(position);
+                encoded.push(None);
+            } else {
+                encoded.push(part.encode(None));
+            }
         }
-        true
+        if let Some(storage) = storage {
+            storage.read_parts(&names, &mut |read, stored| {
+                encoded[positions[read]] = parts[positions[read]].encode(Some(&stored));
+            });
+        }
+        encoded
+    }
+
+    fn encode(&self, stored: Option<&[u8]>) -> Option<Vec<u8>> {
+        match &self.content {
+            Content::Chunk(records) => {
+                let mut bytes = Vec::with_capacity(TYPICAL_CHUNK_BYTES);
+                records.encode(stored, &mut bytes);
+                Some(bytes)
+            }
+            Content::Bytes(bytes) => Some(bytes.clone()),
+            Content::Removed => None,
+        }
+    }
+
+    /// The place of the records that are not in memory, if there are any.
+    fn evicted_records(&self) -> Option<(&dyn Storage, PartName)> {
+        let (Content::Chunk(records), Name::Chunk(name)) = (&self.content, &self.name) else { return None };
+        Some((records.storage_of_evicted()?, *name))
     }
 }

@@ -15,11 +15,12 @@ pub type KeyChange = (StoredKey, bool);
 /// During a query or a dry run, a call may unwind instead of waiting for the disk. So a collection must be
 /// consistent, and its undo log complete, whenever it reads a record.
 pub trait Storage: Send + Sync {
-    /// The bytes of parts as they were last stored.
-    fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>>;
-    /// Passes the bytes of parts to `visit`, each with the position of its name. Several threads may do that.
+    /// Passes the bytes of parts to `take` as they were last stored, each with the position of its name. A part
+    /// that is decoded at once is still in the processor's cache, and the next one can use its memory.
+    fn read_parts(&self, names: &[PartName], take: &mut dyn FnMut(usize, Vec<u8>));
+    /// Like `read_parts`, but several threads may call `visit`.
     fn visit_parts(&self, names: &[PartName], visit: &(dyn Fn(usize, &[u8]) + Sync)) {
-        self.read_parts(names).iter().enumerate().for_each(|(position, bytes)| visit(position, bytes));
+        self.read_parts(names, &mut |position, bytes| visit(position, &bytes));
     }
     /// The bytes of a part, if there is one with this name.
     fn find_part(&self, name: &[u8]) -> Option<Vec<u8>>;

@@ -27,6 +27,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::hash::Hash;
 use core::ops;
+use hashbrown::HashSet;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -83,6 +84,8 @@ pub struct Table<K, R> {
     rows: Chunks<Row<K, R>>,
     /// The number of records whose keys are stored.
     stored_keys: usize,
+    /// Keys that none of those records has, as a prefetch has found. Rules look a new key up many times.
+    unstored_keys: HashSet<K>,
     /// The row ids whose keys are in the current image, and have not been taken yet.
     key_image: ops::Range<usize>,
     /// A lookup cache for ascending keys: the keys that the next transactions need, with their probable row
@@ -111,6 +114,7 @@ impl<K, R> Default for Table<K, R> {
             first_fenced_chunk: 0,
             rows,
             stored_keys: 0,
+            unstored_keys: HashSet::new(),
             key_image: 0..0,
             hints: Vec::new(),
             undo_log: None,
@@ -268,7 +272,7 @@ impl<K: Key, R> Table<K, R> {
 
     /// Looks up a key among the stored ones.
     fn find_stored(&self, key: K, has_key: impl Fn(usize) -> bool) -> Option<usize> {
-        let (storage, table) = self.storage_if_unindexed()?;
+        let (storage, table) = self.storage_if_unindexed().filter(|_| !self.unstored_keys.contains(&key))?;
         let candidates = storage.keys_with_same_hash(&[hashed_key(table, key, 0)]);
         candidates[0].iter().map(row_id_of).find(|row_id| has_key(*row_id))
     }
@@ -442,7 +446,7 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
     fn resident_bytes(&self) -> usize {
         self.rows.resident_bytes(K::HEAP_BYTES)
             + self.index.bytes()
-            + self.fence_keys.capacity() * size_of::<K>()
+            + (self.fence_keys.capacity() + self.unstored_keys.capacity()) * size_of::<K>()
     }
 
     fn begin_key_image(&mut self) {
@@ -490,6 +494,7 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
 
     fn mark_image_stored(&mut self) {
         self.stored_keys = self.key_image.end;
+        self.unstored_keys.clear();
     }
 }
 

@@ -107,7 +107,7 @@ fn the_contract_depends_on_data_crates_only() {
 #[test]
 fn each_external_crate_is_used_in_one_place() {
     assert_eq!(sources_naming("sled::"), ["node/state/src/store.rs"]);
-    assert_eq!(naming("node", "bincode::"), ["node/tables/src/codec.rs"]);
+    assert_eq!(naming("node", "bincode::"), ["node/tables/src/codec.rs", "node/tables/src/codec/tests.rs"]);
     // The tests of the second file sign lists as other programs do.
     assert_eq!(sources_naming("rcgen::"), ["node/src/trust/issue.rs", "node/src/trust/revocation_set.rs"]);
     assert_eq!(sources_naming("rustls::"), ["node/src/listener/connection.rs", "node/src/listener/tls.rs"]);

@@ -47,10 +47,11 @@ impl MemoryStorage {
 }
 
 impl Storage for MemoryStorage {
-    fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>> {
+    fn read_parts(&self, names: &[PartName], take: &mut dyn FnMut(usize, Vec<u8>)) {
         self.count_read();
         let parts = self.parts.lock().unwrap();
-        names.iter().map(|name| parts[&name[..]].clone()).collect()
+        // A storage may pass them in any order.
+        names.iter().enumerate().rev().for_each(|(position, name)| take(position, parts[&name[..]].clone()));
     }
 
     fn find_part(&self, name: &[u8]) -> Option<Vec<u8>> {
@@ -83,10 +84,9 @@ impl Storage for MemoryStorage {
 /// Replaces stored parts by newer ones.
 fn put(parts: Vec<Part>, stored: &mut Parts) {
     for part in parts {
-        let mut bytes = vec![];
-        match part.write(&mut bytes) {
-            true => _ = stored.insert(part.name().to_vec(), bytes),
-            false => _ = stored.remove(part.name()),
+        match part.bytes() {
+            Some(bytes) => _ = stored.insert(part.name().to_vec(), bytes),
+            None => _ = stored.remove(part.name()),
         }
     }
 }
@@ -134,11 +134,7 @@ impl Replica {
         let parts = self.state.take_image(usize::MAX);
         let keys = self.state.take_keys(usize::MAX);
         // Writing a part may read its stored version, so all parts are written before any is stored.
-        let mut changes = Vec::new();
-        for part in parts {
-            let mut bytes = vec![];
-            changes.push((part.name().to_vec(), part.write(&mut bytes).then_some(bytes)));
-        }
+        let changes = parts.iter().map(|part| part.name().to_vec()).zip(Part::bytes_of(&parts));
         for (name, bytes) in changes {
             let mut stored = self.disk.parts.lock().unwrap();
             match bytes {

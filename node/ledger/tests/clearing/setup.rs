@@ -70,8 +70,7 @@ impl ClearingTest {
         // Loading the parts rebuilds the indexes.
         let mut again = State::new();
         for part in self.state.parts() {
-            let mut bytes = Vec::new();
-            part.write(&mut bytes);
+            let bytes = part.bytes().expect("a part that is there");
             again.load_part(part.name(), &bytes).expect("a part");
         }
         again.finish_loading();

@@ -30,26 +30,28 @@ static WORKERS: LazyLock<Vec<Worker<Job>>> = LazyLock::new(|| {
     (0..THREADS).filter_map(|_| Worker::start("read", QUEUE_CAPACITY, work).ok()).collect()
 });
 
-/// Reads all items, and returns the results in their order. A panic reaches the caller.
+/// Reads all items, and passes the results to `take` in their order. A panic reaches the caller.
 ///
 /// This thread reads by itself as long as the page cache has the bytes.
 pub(crate) fn read_in_parallel<A: Clone + Send + 'static, B: Send + 'static>(
     items: &[A],
     read: impl Fn(&A) -> B + Clone + Send + 'static,
-) -> Vec<B> {
-    let mut found = Vec::with_capacity(items.len());
-    let mut deadline = Instant::now() + SLACK;
-    for item in items {
-        found.push(read(item));
-        let rest = &items[found.len()..];
-        deadline += QUICK_READ;
-        let has_waited = Instant::now() > deadline;
-        if has_waited && rest.len() >= MIN_PARALLEL_READS && !host::is_simulated() && !WORKERS.is_empty() {
-            found.extend(read_in_pool(rest, read));
-            break;
+    mut take: impl FnMut(B),
+) {
+    let mut allowed = SLACK;
+    let mut spent = Duration::ZERO;
+    let mut rest = items;
+    while let Some(item) = rest.split_off_first() {
+        let started = Instant::now();
+        let found = read(item);
+        spent += started.elapsed();
+        allowed += QUICK_READ;
+        take(found);
+        if spent > allowed && rest.len() >= MIN_PARALLEL_READS && !host::is_simulated() && !WORKERS.is_empty()
+        {
+            return read_in_pool(rest, read).into_iter().for_each(take);
         }
     }
-    found
 }
 
 fn read_in_pool<A: Clone + Send + 'static, B: Send + 'static>(

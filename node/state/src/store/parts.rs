@@ -1,7 +1,7 @@
 //! All parts of a state at one moment, in immutable files, and the page table that finds them.
 //!
 //! ```text
-//! parts/<number>   "GJPART01" | head: the number | the name of a part -> its bytes | a trailer
+//! parts/<number>   "GJPART01" | head: the number | the name of a part -> its bytes, and a checksum | a trailer
 //! pages/<number>   "GJPAGE01" | head: the number | the first name of a page -> the locations of its parts | a trailer
 //! ```
 //!
@@ -10,7 +10,8 @@
 //! older version therefore stays readable for as long as a snapshot, an audit or a transfer to another node
 //! holds its list and its files.
 //!
-//! A page is verified against the checksum in the list, and a part against the digest in its page. A damaged
+//! A page is verified against the checksum in the list, and a part against the digest in its page. A cache
+//! miss needs the digest only if the part's checksum is wrong, or absent as in files up to 0.7.0. A damaged
 //! part is repaired with the copy of a peer (`parts/repair.rs`).
 
 mod file_set;
@@ -37,6 +38,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use writer::{CHECKSUM_BYTES, checksum};
 
 /// The first bytes of a file of parts, and of a file of pages.
 pub(crate) const PARTS_MAGIC: &[u8; 8] = b"GJPART01";
@@ -338,6 +340,22 @@ impl Parts {
         decompress_part(stored).ok_or_else(|| self.damaged(location))
     }
 
+    /// Like [`Parts::read`], but the digest is computed only if the part's checksum does not match.
+    pub(crate) fn read_by_checksum(&self, name: &[u8], location: PartLocation) -> Result<Vec<u8>, Fault> {
+        let PartLocation { file, offset, length, digest } = location;
+        let with_checksum = length.saturating_add(CHECKSUM_BYTES as u32);
+        let mut stored = match self.files.read(file, offset, with_checksum, self.hint) {
+            Err(Fault::Corrupt { .. }) => return self.read(name, location),
+            read => read?,
+        };
+        let (part, found) = stored.split_at(length as usize);
+        let has_checksum = found == checksum(part, digest);
+        stored.truncate(length as usize);
+        let verified =
+            decompress_part(stored).filter(|bytes| has_checksum || Digest::of(name, bytes) == digest);
+        verified.map_or_else(|| self.read(name, location), Ok)
+    }
+
     /// Like [`Parts::read`], but returns the part as it is stored, perhaps compressed.
     pub(crate) fn read_stored(&self, name: &[u8], location: PartLocation) -> Result<Vec<u8>, Fault> {
         self.read_local(name, location).or_else(|damage| self.repair_from_peer(name, location, damage))
@@ -363,7 +381,8 @@ impl Parts {
         blocks: &BlockAccess,
     ) -> Result<Option<Vec<u8>>, Fault> {
         let Some(location) = self.locate_cached(name, blocks)? else { return Ok(None) };
-        let part = blocks.get(kind, location.file, location.offset, || self.read(name, location))?;
+        let part =
+            blocks.get(kind, location.file, location.offset, || self.read_by_checksum(name, location))?;
         Ok(Some(Arc::unwrap_or_clone(part)))
     }
 

@@ -82,12 +82,15 @@ impl CheckpointReader {
         &self,
         requests: &[A],
         read: fn(&Parts, &A, &BlockAccess) -> Result<B, Fault>,
-    ) -> Vec<B> {
+        take: &mut dyn FnMut(usize, B),
+    ) {
         let store = self.store.clone();
         let parts = self.parts();
-        self.read_all(requests, move |request, blocks| {
-            store.mark_on_corruption(read(&parts, request, blocks))
-        })
+        self.read_all(
+            requests,
+            move |request, blocks| store.mark_on_corruption(read(&parts, request, blocks)),
+            take,
+        );
     }
 
     /// Reads some keys for each request. If they are damaged, the next start builds them again.
@@ -98,25 +101,30 @@ impl CheckpointReader {
     ) -> Vec<Vec<StoredKey>> {
         let store = self.store.clone();
         let runs = self.runs();
-        self.read_all(requests, move |request, blocks| {
+        let read = move |request: &A, blocks: &BlockAccess| {
             on_corruption(read(&runs, request, blocks), || store.keys.discard_run_lists())
-        })
+        };
+        let mut found = vec![Vec::new(); requests.len()];
+        self.read_all(requests, read, &mut |position, keys| found[position] = keys);
+        found
     }
 
     /// Answers as many requests as possible from memory. For the others, it waits for the disk, or unwinds
-    /// with a [`Miss`].
+    /// with a [`Miss`]. `take` gets each answer with the position of its request.
     fn read_all<A: Clone + Send + Sync + 'static, B: Send + 'static>(
         &self,
         requests: &[A],
         read: impl Fn(&A, &BlockAccess) -> Result<B, Fault> + Clone + Send + Sync + 'static,
-    ) -> Vec<B> {
+        take: &mut dyn FnMut(usize, B),
+    ) {
         let (on_miss, held) = if self.cache.is_some() { OnMiss::current() } else { (OnMiss::Wait, None) };
         let in_memory = BlockAccess { cache: self.cache.clone(), held, on_miss: OnMiss::Unwind };
         // Errors can be ignored here, because a real fault recurs when the request is read from disk.
         let look_up = |request| if on_miss == OnMiss::Wait { None } else { read(request, &in_memory).ok() };
         let found: Vec<Option<B>> = requests.iter().map(look_up).collect();
-        let missing = requests.iter().zip(&found).filter(|(_, found)| found.is_none());
-        let missing: Vec<A> = missing.map(|(request, _)| request.clone()).collect();
+        let positions: Vec<usize> =
+            (0..requests.len()).filter(|position| found[*position].is_none()).collect();
+        let missing: Vec<A> = positions.iter().map(|position| requests[*position].clone()).collect();
 
         if on_miss == OnMiss::Unwind && !missing.is_empty() {
             self.unwrap_or_unwind(self.poison.check());
@@ -128,12 +136,19 @@ impl CheckpointReader {
             Miss(missing.into_iter().map(fetch).collect()).unwind();
         }
 
-        let blocks = BlockAccess { on_miss, ..in_memory };
-        let fetch = || read_in_parallel(&missing, move |request| read(request, &blocks));
-        let mut fetched =
-            if missing.is_empty() { Vec::new() } else { host::run_blocking_in_place(fetch) }.into_iter();
-        let mut next = || self.unwrap_or_unwind(fetched.next().expect("each missing request was read"));
-        found.into_iter().map(|found| found.unwrap_or_else(&mut next)).collect()
+        for (position, found) in found.into_iter().enumerate() {
+            found.into_iter().for_each(|found| take(position, found));
+        }
+        if !missing.is_empty() {
+            let blocks = BlockAccess { on_miss, ..in_memory };
+            let mut positions = positions.into_iter();
+            let take = |found| {
+                take(positions.next().expect("each request is read once"), self.unwrap_or_unwind(found))
+            };
+            host::run_blocking_in_place(|| {
+                read_in_parallel(&missing, move |request| read(request, &blocks), take)
+            });
+        }
     }
 
     /// Wraps a read as a deferred fetch, whose failure poisons the state.
@@ -158,10 +173,11 @@ impl CheckpointReader {
 }
 
 impl Storage for CheckpointReader {
-    fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>> {
-        self.read_from_parts(names, |parts, name, blocks| {
+    fn read_parts(&self, names: &[PartName], take: &mut dyn FnMut(usize, Vec<u8>)) {
+        let read = |parts: &Parts, name: &PartName, blocks: &BlockAccess| {
             parts.find_cached(name, BlockKind::Chunk, blocks)?.ok_or_else(|| parts.missing_part_fault(name))
-        })
+        };
+        self.read_from_parts(names, read, take);
     }
 
     fn visit_parts(&self, names: &[PartName], visit: &(dyn Fn(usize, &[u8]) + Sync)) {
@@ -171,8 +187,7 @@ impl Storage for CheckpointReader {
             if threads > 1 { PARTS_PER_JOB.max(names.len() / (4 * threads)) } else { names.len().max(1) };
         let jobs: Vec<&[PartName]> = names.chunks(per_job).collect();
         self.unwrap_or_unwind(run_jobs(jobs.len(), threads, |job| {
-            let parts = self.read_parts(jobs[job]);
-            parts.iter().zip(job * per_job..).for_each(|(bytes, position)| visit(position, bytes));
+            self.read_parts(jobs[job], &mut |position, bytes| visit(job * per_job + position, &bytes));
             Ok(())
         }));
     }
@@ -182,15 +197,24 @@ impl Storage for CheckpointReader {
     }
 
     fn find_parts(&self, names: &[Vec<u8>]) -> Vec<Option<Vec<u8>>> {
-        self.read_from_parts(names, |parts, name, blocks| parts.find_cached(name, BlockKind::Record, blocks))
+        let mut found = vec![None; names.len()];
+        self.read_from_parts(
+            names,
+            |parts, name, blocks| parts.find_cached(name, BlockKind::Record, blocks),
+            &mut |position, bytes| found[position] = bytes,
+        );
+        found
     }
 
     fn part_names(&self, from: &[u8], until: &[u8], limit: usize) -> Vec<Vec<u8>> {
         let range = [(from.to_vec(), until.to_vec(), limit)];
-        let found = self.read_from_parts(&range, |parts, (from, until, limit), blocks| {
-            parts.names_and_digests_cached(from, until, *limit, blocks)
-        });
-        found.into_iter().flatten().map(|(name, _)| name).collect()
+        let mut rows = Vec::new();
+        self.read_from_parts(
+            &range,
+            |parts, (from, until, limit), blocks| parts.names_and_digests_cached(from, until, *limit, blocks),
+            &mut |_, found| rows = found,
+        );
+        rows.into_iter().map(|(name, _)| name).collect()
     }
 
     fn key_range(&self, from: &StoredKey, until: &StoredKey, limit: usize) -> Vec<StoredKey> {

@@ -155,10 +155,32 @@ fn a_list_of_keys_counts_only_with_its_owner() {
     }
 }
 
+#[test]
+fn a_cache_miss_takes_no_other_bytes_for_a_part_and_needs_no_checksum() {
+    let dir = memory_dir();
+    let store = open(dir.path());
+    let mut rows = Rows::new();
+    write(&store, &mut rows, &[(1, Some(vec![1; 100])), (2, Some(vec![2; 100]))]);
+    let parts = store.parts();
+    let find = |name| parts.find_cached(&[name], BlockKind::Chunk, &BlockAccess::UNCACHED);
+    let [first, second] = [1, 2].map(|name| parts.locate(&[name]).expect("read").expect("a part").offset);
+    let file = File::options().read(true).write(true).open(store.path("parts", 1)).expect("the file");
+    let mut intact = [0; 108];
+    file.read_exact_at(&mut intact, first).expect("a part and its checksum");
+
+    // A wrong checksum looks like the bytes after a part of version 0.7.0.
+    for at in 0..intact.len() {
+        file.write_all_at(&[!intact[at]], first + at as u64).expect("damaged");
+        assert_eq!(find(1).ok(), (at >= 100).then(|| Some(vec![1; 100])), "byte {at}");
+        file.write_all_at(&intact, first).expect("repaired");
+    }
+    file.write_all_at(&intact, second).expect("written to the wrong place");
+    assert!(find(2).is_err());
+}
+
 /// The ledger's own record at a level of the rules.
 fn own_record(level: u16) -> Vec<u8> {
     let mut ledger = ledger::State::new();
-    let mut bytes = Vec::new();
     let genesis = ledger::rules::Genesis { cluster: [1; 16], policy: ledger::Policy::default() };
     let stamp = ledger::Stamp(1 << 40);
     let caller = ledger::Caller::National;
@@ -168,8 +190,7 @@ fn own_record(level: u16) -> Vec<u8> {
         &[host::clock::unsigned_transaction(stamp, caller, genesis.into())],
     );
     ledger.ledger.as_mut().expect("begun").rule_level = level;
-    ledger.parts()[0].write(&mut bytes);
-    bytes
+    ledger.parts()[0].bytes().expect("a part that is there")
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use super::{Manifest, Store, StoreHead, page_row};
 use crate::files::with_checksum;
-use crate::miss::{OnMiss, overlap, retry_blocking};
 use crate::store::parallel::run_jobs;
 use crate::store::parts::{PartVisitor, PartWriter, Parts, TRAILER_NAME, Trailers, compress_part};
 use crate::{Applied, StateSettings, Steps};
@@ -127,7 +126,7 @@ impl CheckpointWriter<'_> {
         mut inspector: Option<PartVisitor<'_>>,
         steps: &Steps,
     ) -> Result<(), Fault> {
-        for (part, bytes) in parts.iter().zip(parts.chunks(PARTS_PER_READ).flat_map(encode)) {
+        for (part, bytes) in parts.iter().zip(parts.chunks(PARTS_PER_READ).flat_map(Part::bytes_of)) {
             if let Some((bytes, inspector)) = bytes.as_ref().zip(inspector.as_mut()) {
                 inspector(part.name(), bytes)?;
                 steps.at("part compared");
@@ -208,18 +207,4 @@ fn allows_compression(ledger_part: &[u8]) -> bool {
     let mut ledger = ledger::State::new();
     ledger.load_part(&[LEDGER_TABLE], ledger_part).is_ok()
         && ledger.rule_level() >= ledger::level::PAGED_CHECKPOINTS
-}
-
-/// The bytes of parts, or none for a removed one. Their evicted records are read in parallel.
-fn encode(parts: &[Part]) -> Vec<Option<Vec<u8>>> {
-    let mut encoded = vec![None; parts.len()];
-    retry_blocking(|_| {
-        let _on_miss = OnMiss::Unwind.enter();
-        let remaining = parts.iter().zip(&mut encoded).filter(|(_, encoded)| encoded.is_none());
-        overlap(remaining, |(part, encoded)| {
-            let mut bytes = Vec::new();
-            *encoded = part.write(&mut bytes).then_some(bytes);
-        });
-    });
-    encoded
 }

@@ -6,11 +6,7 @@ use std::sync::atomic::AtomicBool;
 
 /// The parts of a ledger as they are stored.
 pub(super) fn parts(ledger: &ledger::State) -> BTreeMap<Vec<u8>, Vec<u8>> {
-    let bytes = |part: &ledger::state::Part| {
-        let mut bytes = Vec::new();
-        assert!(part.write(&mut bytes), "a part that is there");
-        bytes
-    };
+    let bytes = |part: &ledger::state::Part| part.bytes().expect("a part that is there");
     ledger.parts().iter().map(|part| (part.name().to_vec(), bytes(part))).collect()
 }
 

@@ -5,7 +5,7 @@
 //! last visit.
 
 use super::group::{CHUNKS_PER_GROUP, FetchedChunk, UsedBits};
-use super::{CHUNK_LEN, Chunks, RecordMask, Records};
+use super::{ALL_RECORDS_MASK, CHUNK_LEN, Chunks, RecordMask, Records};
 use crate::codec::{self, DecodeError};
 use crate::{EVICTION_STEPS, Part, PartName, Storage};
 use alloc::boxed::Box;
@@ -19,8 +19,8 @@ use serde::de::DeserializeOwned;
 pub(super) struct ChunkReader<T> {
     pub(super) storage: Arc<dyn Storage>,
     table: u8,
-    /// Decodes at least this number of records.
-    decode: fn(&[u8], usize) -> Result<Vec<T>, DecodeError>,
+    /// Decodes some records of a chunk.
+    decode: fn(&[u8], RecordMask) -> Result<Vec<T>, DecodeError>,
 }
 
 impl<T> Clone for ChunkReader<T> {
@@ -40,13 +40,15 @@ impl<T> ChunkReader<T> {
         Part::chunk_name(self.table, number)
     }
 
-    pub(super) fn decode_stored(&self, bytes: &[u8], count: usize) -> Vec<T> {
-        (self.decode)(bytes, count).expect("storage returns the bytes that were encoded")
+    pub(super) fn decode_stored(&self, bytes: &[u8], wanted: RecordMask) -> Vec<T> {
+        (self.decode)(bytes, wanted).expect("storage returns the bytes that were encoded")
     }
 
     pub(super) fn read(&self, number: usize) -> Vec<T> {
-        let parts = self.storage.read_parts(&[self.name(number)]);
-        self.decode_stored(&parts[0], CHUNK_LEN)
+        let mut records = Vec::new();
+        let mut decode = |_, bytes: Vec<u8>| records = self.decode_stored(&bytes, ALL_RECORDS_MASK);
+        self.storage.read_parts(&[self.name(number)], &mut decode);
+        records
     }
 }
 
@@ -135,10 +137,11 @@ impl<T: Send + Sync> Chunks<T> {
         let names: Vec<PartName> = absent.iter().map(|row_id| reader.name(row_id / CHUNK_LEN)).collect();
         reader.storage.visit_parts(&names, &|position, bytes| {
             let row_id = absent[position];
-            let count = if self.keeps_whole_chunks { CHUNK_LEN } else { row_id % CHUNK_LEN + 1 };
-            let fetched = self.fetch_with(row_id / CHUNK_LEN, |reader| reader.decode_stored(bytes, count));
+            let unneeded = if self.keeps_whole_chunks { 0 } else { CHUNK_LEN - 1 - row_id % CHUNK_LEN };
+            let first = ALL_RECORDS_MASK >> unneeded;
+            let fetched = self.fetch_with(row_id / CHUNK_LEN, |reader| reader.decode_stored(bytes, first));
             if fetched.first_records.len() <= row_id % CHUNK_LEN {
-                fetched.all_records.get_or_init(|| Box::new(reader.decode_stored(bytes, CHUNK_LEN)));
+                fetched.all_records.get_or_init(|| Box::new(reader.decode_stored(bytes, ALL_RECORDS_MASK)));
             }
         });
     }
@@ -266,18 +269,17 @@ impl<T: DeserializeOwned> Chunks<T> {
     /// # Errors
     /// The bytes are damaged, or have no record or more than a chunk.
     pub fn decode(bytes: &[u8]) -> Result<Vec<T>, DecodeError> {
-        let records = codec::decode_all(bytes, CHUNK_LEN)?;
+        let records = codec::decode_all(bytes)?;
         if records.is_empty() { Err(DecodeError::Layout) } else { Ok(records) }
     }
 
     /// Allows records to be evicted. The storage must have the last image.
     pub fn attach_storage(&mut self, storage: Arc<dyn Storage>, table: u8) {
-        let decode = |bytes: &[u8], count| codec::decode_first_records(bytes, count, CHUNK_LEN);
-        self.storage = Some(ChunkReader { storage, table, decode });
+        self.storage = Some(ChunkReader { storage, table, decode: codec::decode_some });
     }
 
     /// Opens a stored table lazily: loads only its last chunk, whose name gives the number of the others.
-    pub(crate) fn open(&mut self, tail_name: &[u8], records: &[u8]) -> Result<(), DecodeError> {
+    pub fn open(&mut self, tail_name: &[u8], records: &[u8]) -> Result<(), DecodeError> {
         let number = u32::from_be_bytes(tail_name.try_into().map_err(|_| DecodeError::Layout)?) as usize;
         self.grow(number);
         self.imaged_chunks = number;

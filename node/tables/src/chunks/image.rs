@@ -5,8 +5,8 @@
 //! few at a time. If a chunk is to change before that, [`Chunks::save_for_image`] collects it first.
 
 use super::{ALL_RECORDS_MASK, CHUNK_LEN, CHUNKS_PER_GROUP, ChunkReader, Chunks, RecordMask, Records};
-use crate::codec;
 use crate::part::{Part, SharedChunk};
+use crate::{Storage, codec};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
@@ -44,20 +44,24 @@ impl<T> fmt::Debug for ChunkImage<T> {
 }
 
 impl<T: Serialize + Send + Sync> SharedChunk for ChunkImage<T> {
-    fn encode(&self, out: &mut Vec<u8>) {
+    fn storage_of_evicted(&self) -> Option<&dyn Storage> {
+        let reader = self.storage.as_ref().filter(|_| self.resident != ALL_RECORDS_MASK)?;
+        Some(&*reader.storage)
+    }
+
+    fn encode(&self, stored: Option<&[u8]>, out: &mut Vec<u8>) {
+        let Some((stored, reader)) = stored.zip(self.storage.as_ref()) else {
+            return codec::append_all(self.records.iter(), out);
+        };
+        // The evicted records have not changed since they were stored, perhaps in a shorter chunk.
+        let evicted = reader.decode_stored(stored, !self.resident);
+        let mut evicted = evicted.iter();
         let mut resident = self.records.iter();
-        if self.resident == ALL_RECORDS_MASK {
-            return codec::append_all(resident, out);
-        }
-        // The other records have not changed since they were stored, perhaps in a shorter chunk.
-        let stored =
-            self.storage.as_ref().expect("only a table with storage evicts records").read(self.number);
-        let record = |offset: usize| {
-            let is_stored = self.resident & 1 << offset == 0;
-            let record = if is_stored { stored.get(offset) } else { resident.next() };
+        let record = move |offset: usize| {
+            let record = if self.resident & 1 << offset == 0 { evicted.next() } else { resident.next() };
             record.expect("a record is in memory or stored")
         };
-        codec::append_all((0..CHUNK_LEN).map(record).collect::<Vec<_>>().into_iter(), out);
+        codec::append_all((0..CHUNK_LEN).map(record), out);
     }
 }
 

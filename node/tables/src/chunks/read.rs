@@ -10,7 +10,7 @@ use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-/// The number of chunks whose bytes are in memory at a time.
+/// The number of chunks that are read together.
 const CHUNKS_PER_READ: usize = 64;
 
 /// A read of some records of a table.
@@ -37,13 +37,9 @@ impl<T> RecordRead<T> {
     pub(crate) fn run(&mut self) {
         for chunks in self.chunks.chunks_mut(CHUNKS_PER_READ) {
             let names: Vec<PartName> = chunks.iter().map(|chunk| self.reader.name(chunk.number)).collect();
-            for (chunk, bytes) in chunks.iter_mut().zip(self.reader.storage.read_parts(&names)) {
-                let records = self.reader.decode_stored(&bytes, chunk.kept.ilog2() as usize + 1);
-                let kept =
-                    records.into_iter().enumerate().filter(|(offset, _)| chunk.kept & 1 << offset != 0);
-                chunk.records.reserve_exact(chunk.kept.count_ones() as usize);
-                chunk.records.extend(kept.map(|(_, record)| record));
-            }
+            self.reader.storage.read_parts(&names, &mut |position, bytes| {
+                chunks[position].records = self.reader.decode_stored(&bytes, chunks[position].kept);
+            });
         }
     }
 }

@@ -22,8 +22,8 @@ fn records_that_a_dry_run_has_taken_back_are_not_stored() {
 
 /// Stored parts by name.
 impl Storage for BTreeMap<Vec<u8>, Vec<u8>> {
-    fn read_parts(&self, names: &[PartName]) -> Vec<Vec<u8>> {
-        names.iter().map(|name| self[&name[..]].clone()).collect()
+    fn read_parts(&self, names: &[PartName], take: &mut dyn FnMut(usize, Vec<u8>)) {
+        names.iter().enumerate().for_each(|(position, name)| take(position, self[&name[..]].clone()));
     }
 
     fn find_part(&self, name: &[u8]) -> Option<Vec<u8>> {
@@ -93,10 +93,9 @@ fn records_that_leave_memory_come_back_as_they_were() {
             }
             chunks.take_image(9, usize::MAX, &mut parts);
             for part in parts {
-                let mut bytes = Vec::new();
-                match part.write(&mut bytes) {
-                    true => disk.insert(part.name().to_vec(), bytes),
-                    false => disk.remove(part.name()),
+                match part.bytes() {
+                    Some(bytes) => disk.insert(part.name().to_vec(), bytes),
+                    None => disk.remove(part.name()),
                 };
             }
             let stored = disk.values().flat_map(|bytes| Chunks::<(u32, Vec<u8>)>::decode(bytes).unwrap());
@@ -159,12 +158,12 @@ fn a_read_brings_back_no_record_that_has_changed_meanwhile() {
 struct SharedDisk(AtomicU32);
 
 impl Storage for SharedDisk {
-    fn read_parts(&self, _names: &[PartName]) -> Vec<Vec<u8>> {
+    fn read_parts(&self, _names: &[PartName], take: &mut dyn FnMut(usize, Vec<u8>)) {
         let mut records: Vec<u32> = (0..CHUNK_LEN as u32).collect();
         records[7] = self.0.load(Relaxed);
         let mut bytes = Vec::new();
         codec::append_all(records.iter(), &mut bytes);
-        alloc::vec![bytes]
+        take(0, bytes);
     }
 
     fn find_part(&self, _name: &[u8]) -> Option<Vec<u8>> {

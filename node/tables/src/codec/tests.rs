@@ -1,6 +1,7 @@
 //! Types of three versions of a program. Each version adds fields to the one before.
 
 use super::*;
+use alloc::collections::BTreeMap;
 use alloc::vec;
 use serde::Serialize;
 
@@ -136,12 +137,16 @@ fn a_list_has_one_form_for_all_its_records() {
         let mut bytes = Vec::new();
         append_all(records.iter(), &mut bytes);
         assert_eq!(bytes[0], if records.len() == 1 { VERSION } else { EXTENDED_VERSION });
-        assert_eq!(decode_all(&bytes, records.len()).as_deref(), Ok(records));
-        assert!(decode_all::<third::Record>(&bytes, records.len() - 1).is_err());
+        assert_eq!(decode_all(&bytes).as_deref(), Ok(records));
+        for (count, fits) in [(64, true), (65, false)] {
+            bytes.clear();
+            append_all(records.iter().cycle().take(count), &mut bytes);
+            assert_eq!(decode_all::<third::Record>(&bytes).is_ok(), fits);
+        }
     }
     let mut old = vec![EXTENDED_VERSION];
     extended::append(&new(None, None, None), &mut old);
-    assert_eq!(decode_all::<third::Record>(&old, 1), Err(DecodeError::Layout));
+    assert_eq!(decode_all::<third::Record>(&old), Err(DecodeError::Layout));
 }
 
 #[test]
@@ -154,13 +159,33 @@ fn a_damaged_length_allocates_nothing() {
 }
 
 #[test]
-fn the_first_records_of_a_chunk_are_decoded_without_the_others() {
+fn some_records_of_a_chunk_are_decoded_without_the_others() {
     for (records, version) in [(vec![new(None, None, None); 27], VERSION), (all(), EXTENDED_VERSION)] {
         let mut bytes = Vec::new();
         append_all(records.iter(), &mut bytes);
         assert_eq!(bytes[0], version);
-        for count in 0..=64 {
-            assert_eq!(decode_first_records(&bytes, count, 64), Ok(records[..count.min(27)].to_vec()));
+        for wanted in
+            (0..64).flat_map(|shift| [1 << shift, u64::MAX >> shift, 0x8421_0842_1084_2109 >> shift])
+        {
+            let expected = records.iter().zip(0..).filter(|(_, offset)| wanted >> offset & 1 == 1);
+            assert_eq!(decode_some(&bytes, wanted), Ok(expected.map(|(record, _)| record.clone()).collect()));
+        }
+    }
+}
+
+#[test]
+fn the_decoder_reads_and_refuses_the_same_bytes_as_bincode() {
+    type Value = (first::Record, alloc::string::String, BTreeMap<u8, i64>, [u128; 1]);
+    let value: Value = (old(), "共济".into(), [(1, -1), (2, 7)].into(), [1 << 100]);
+    let bytes = encode(&value)[1..].to_vec();
+    assert_eq!(from_bytes(&bytes), Ok(value));
+    for at in 0..bytes.len() {
+        let changed = (0..=u8::MAX).map(|byte| [&bytes[..at], &[byte], &bytes[at + 1..]].concat());
+        for other in changed.chain([bytes[..at].to_vec()]) {
+            let config = bincode::config::legacy().with_limit::<MAX_VALUE_BYTES>();
+            let theirs = bincode::serde::decode_from_slice::<Value, _>(&other, config).ok();
+            let theirs = theirs.and_then(|(value, used)| (used == other.len()).then_some(value));
+            assert_eq!(from_bytes(&other).ok(), theirs, "{other:?}");
         }
     }
 }

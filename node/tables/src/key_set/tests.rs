@@ -19,8 +19,8 @@ impl SortableKey for Stamp {
 
 /// Stored keys.
 impl Storage for BTreeSet<StoredKey> {
-    fn read_parts(&self, _names: &[PartName]) -> Vec<Vec<u8>> {
-        Vec::new()
+    fn read_parts(&self, _names: &[PartName], _take: &mut dyn FnMut(usize, Vec<u8>)) {
+        unreachable!("a set has no parts")
     }
 
     fn find_part(&self, _name: &[u8]) -> Option<Vec<u8>> {

@@ -5,9 +5,13 @@
 
 use super::{Key, RecordNo, Table, hashed_key, row_id_of};
 use crate::chunks::CHUNK_LEN;
-use crate::storage::StoredKey;
+use crate::storage::{Storage, StoredKey};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::RefCell;
+
+/// The number of absent keys that a table remembers: those of a few large entries.
+const MAX_UNSTORED_KEYS: usize = 14_000;
 
 /// Runs some work under the lock of an `S`. It may interrupt the work and run it again, or not run it at all.
 type Lock<'a, S> = &'a dyn Fn(&mut dyn FnMut(&mut S));
@@ -64,31 +68,43 @@ impl<S> Prefetch<'_, S> {
         }
 
         // Look in the hash index, and then among the stored keys.
-        let (mut found, storage) = self.locked(|tables| {
+        let (mut found, lookup) = self.locked(|tables| {
             let table = table(tables);
             let found: Vec<_> = keys.iter().map(|key| table.find_without_reading(*key)).collect();
-            (found, table.storage_if_unindexed().map(|(storage, number)| (storage.clone(), number)))
+            let lookup = table.plan_lookup(&keys, &found);
+            (found, lookup)
         });
-        let mut stored = Vec::new();
-        if let Some((storage, number)) = storage {
-            let unindexed = || keys.iter().enumerate().filter(|(position, _)| found[*position].is_none());
-            let hashes: Vec<StoredKey> = unindexed().map(|(_, key)| hashed_key(number, key, 0)).collect();
-            for ((position, _), candidates) in unindexed().zip(storage.keys_with_same_hash(&hashes)) {
-                stored.extend(candidates.first().map(|first| (position, RecordNo::new(row_id_of(first)))));
-            }
-        }
+        let stored = lookup.as_ref().map(|lookup| lookup.run(&keys)).unwrap_or_default();
         for &(position, number) in &stored {
-            found[position] = Some(number);
+            found[position] = number;
         }
 
         self.by_numbers(table, &found.iter().flatten().copied().collect::<Vec<_>>());
-        if !stored.is_empty() {
-            self.locked(|tables| {
-                let table = table(tables);
-                stored.iter().for_each(|&(position, number)| table.index_if_resident(keys[position], number));
-            });
+        if let Some(lookup) = lookup {
+            let stored = || stored.iter().map(|&(position, number)| (keys[position], number));
+            self.locked(|tables| table(tables).finish_lookup(&lookup, stored()));
         }
         found
+    }
+}
+
+/// A search among the stored keys of a table.
+struct KeyLookup {
+    storage: Arc<dyn Storage>,
+    table: u8,
+    /// [`Table::stored_keys`] when it was planned.
+    stored_keys: usize,
+    /// The positions of the keys to look for.
+    positions: Vec<usize>,
+}
+
+impl KeyLookup {
+    /// Each position, with the first record whose key has the same hash.
+    fn run<K: Key, R>(&self, keys: &[K]) -> Vec<(usize, Option<RecordNo<R>>)> {
+        let hashes: Vec<_> = self.positions.iter().map(|at| hashed_key(self.table, keys[*at], 0)).collect();
+        let first = |candidates: Vec<StoredKey>| candidates.first().map(row_id_of).map(RecordNo::new);
+        let numbers = self.storage.keys_with_same_hash(&hashes).into_iter().map(first);
+        self.positions.iter().copied().zip(numbers).collect()
     }
 }
 
@@ -103,6 +119,32 @@ impl<K: Key, R: Send + Sync> Table<K, R> {
     fn find_without_reading(&self, key: K) -> Option<RecordNo<R>> {
         let may_have_key = |row_id: usize| self.rows.peek(row_id).is_none_or(|row| row.key == key);
         self.index.find(key, may_have_key).map(RecordNo::new)
+    }
+
+    /// Plans to look in storage for the keys that were not found, if it may have any of them.
+    fn plan_lookup(&self, keys: &[K], found: &[Option<RecordNo<R>>]) -> Option<KeyLookup> {
+        let (storage, table) = self.storage_if_unindexed()?;
+        let is_unknown = |at: &usize| found[*at].is_none() && !self.unstored_keys.contains(&keys[*at]);
+        let positions: Vec<usize> = (0..keys.len()).filter(is_unknown).collect();
+        let stored_keys = self.stored_keys;
+        (!positions.is_empty()).then(|| KeyLookup { storage: storage.clone(), table, stored_keys, positions })
+    }
+
+    /// Remembers the results of a lookup, so that rules need not repeat it.
+    fn finish_lookup(&mut self, lookup: &KeyLookup, results: impl Iterator<Item = (K, Option<RecordNo<R>>)>) {
+        // Meanwhile, a checkpoint may have stored a key that was absent, or a snapshot may have replaced all.
+        let is_current = lookup.stored_keys == self.stored_keys
+            && self.rows.storage().is_some_and(|(storage, _)| Arc::ptr_eq(storage, &lookup.storage));
+        if self.unstored_keys.len() + lookup.positions.len() > MAX_UNSTORED_KEYS {
+            self.unstored_keys.clear();
+        }
+        for (key, number) in results {
+            match number {
+                Some(number) => self.index_if_resident(key, number),
+                None if is_current => _ = self.unstored_keys.insert(key),
+                None => {}
+            }
+        }
     }
 
     /// Adds a record to the hash index, if it is resident and has this key.

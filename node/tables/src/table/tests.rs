@@ -1,8 +1,13 @@
 //! Tables whose records have left memory, and those with more records than 32 bits can number.
 
 use super::*;
+use crate::PartName;
 use alloc::collections::BTreeMap;
 use alloc::vec;
+use core::cell::RefCell;
+use std::sync::Mutex;
+
+extern crate std;
 
 impl Key for u64 {}
 
@@ -71,7 +76,7 @@ fn a_record_that_has_left_memory_but_not_the_index_is_not_added_again() {
     table.begin_image(9, false);
     table.take_image(9, usize::MAX, &mut parts);
     for part in parts {
-        part.write(stored.entry(part.name().to_vec()).or_default());
+        stored.insert(part.name().to_vec(), part.bytes().expect("a part that is there"));
     }
     table.attach_storage(&(Arc::new(stored) as Arc<dyn Storage>), 9);
     // The first visit only notes that a record is unused.
@@ -83,6 +88,102 @@ fn a_record_that_has_left_memory_but_not_the_index_is_not_added_again() {
     assert_eq!(found, [None, Some(RecordNo::new(7))]);
     assert_eq!(*table.get_or_default(8), 108);
     assert_eq!(table.len(), CHUNK_LEN);
+}
+
+/// A storage whose parts and keys a checkpoint replaces.
+#[derive(Default)]
+struct Disk {
+    parts: Mutex<BTreeMap<Vec<u8>, Vec<u8>>>,
+    keys: Mutex<Vec<StoredKey>>,
+    lookups: Mutex<usize>,
+}
+
+impl Storage for Disk {
+    fn read_parts(&self, names: &[PartName], take: &mut dyn FnMut(usize, Vec<u8>)) {
+        self.parts.lock().unwrap().read_parts(names, take);
+    }
+
+    fn find_part(&self, _name: &[u8]) -> Option<Vec<u8>> {
+        unreachable!("a table has only chunks")
+    }
+
+    fn part_names(&self, _from: &[u8], _until: &[u8], _limit: usize) -> Vec<Vec<u8>> {
+        unreachable!("a table has only chunks")
+    }
+
+    fn key_range(&self, _from: &StoredKey, _until: &StoredKey, _limit: usize) -> Vec<StoredKey> {
+        unreachable!("its keys are hashed")
+    }
+
+    fn keys_with_same_hash(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>> {
+        *self.lookups.lock().unwrap() += keys.len();
+        let stored = self.keys.lock().unwrap();
+        let same = |key: &StoredKey| {
+            stored
+                .iter()
+                .copied()
+                .filter(|other| other[..HASH_PREFIX_LEN] == key[..HASH_PREFIX_LEN])
+                .collect()
+        };
+        keys.iter().map(same).collect()
+    }
+}
+
+/// Adds a chunk of records whose keys begin at `first`, stores it, and evicts everything.
+fn add_to_disk(table: &mut Table<u64, u64>, disk: &Disk, first: u64) {
+    (first..).take(CHUNK_LEN).for_each(|key| _ = table.add(key, 100 + key));
+    table.begin_entry(false);
+    let mut parts = Vec::new();
+    let mut keys = Vec::new();
+    table.begin_image(9, false);
+    table.begin_key_image();
+    table.take_image(9, usize::MAX, &mut parts);
+    table.take_key_changes(9, usize::MAX, &mut keys);
+    let parts: Vec<_> = parts.iter().map(|part| (part.name().to_vec(), part.bytes().unwrap())).collect();
+    disk.parts.lock().unwrap().extend(parts);
+    disk.keys.lock().unwrap().extend(keys.into_iter().map(|(key, _)| key));
+    table.mark_image_stored();
+    (0..3 * crate::EVICTION_STEPS).for_each(|_| table.evict());
+    assert!(table.index.is_empty());
+}
+
+fn table_on_disk(first: u64) -> (Table<u64, u64>, Arc<Disk>) {
+    let disk = Arc::<Disk>::default();
+    let mut table = Table::default();
+    table.attach_storage(&(disk.clone() as Arc<dyn Storage>), 9);
+    add_to_disk(&mut table, &disk, first);
+    (table, disk)
+}
+
+#[test]
+fn storage_is_asked_once_for_a_new_key_and_again_after_it_has_got_it() {
+    let (mut table, disk) = table_on_disk(0);
+    for _ in 0..2 {
+        Prefetch::exclusive(&mut table, |prefetch| prefetch.by_keys(|table| table, [500]));
+        assert_eq!(table.get(500), None);
+    }
+    assert_eq!(*disk.lookups.lock().unwrap(), 1);
+    add_to_disk(&mut table, &disk, 500);
+    assert_eq!(table.get(500), Some(&600));
+}
+
+#[test]
+fn a_key_that_is_stored_during_its_prefetch_is_found() {
+    let checkpoint: fn(&mut Table<u64, u64>, &Disk) = |table, disk| add_to_disk(table, disk, 500);
+    let snapshot: fn(&mut Table<u64, u64>, &Disk) = |table, _| *table = table_on_disk(500).0;
+    for overtake in [checkpoint, snapshot] {
+        let (table, disk) = table_on_disk(0);
+        let shared = RefCell::new((table, false));
+        let lock = |work: &mut dyn FnMut(&mut Table<u64, u64>)| {
+            let (table, is_overtaken) = &mut *shared.borrow_mut();
+            if *disk.lookups.lock().unwrap() > 0 && !core::mem::replace(is_overtaken, true) {
+                overtake(table, &disk);
+            }
+            work(table);
+        };
+        assert_eq!(Prefetch(&lock).by_keys(|table| table, [500]), [None]);
+        assert_eq!(shared.borrow().0.get(500), Some(&600));
+    }
 }
 
 /// A wrong guess costs only time, so no other test would notice it.

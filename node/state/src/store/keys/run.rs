@@ -313,10 +313,28 @@ impl Cursor {
     /// A cursor at the first key that is not smaller than this one.
     pub(super) fn new(run: &Arc<Run>, from: &StoredKey, blocks: &BlockAccess) -> Result<Cursor, Fault> {
         let mut cursor = Cursor::at_block_of(run, from, blocks)?;
-        while cursor.next.as_ref().is_some_and(|(key, _)| key_as_integers(key) < key_as_integers(from)) {
+        while let Some((key, _)) = &cursor.next
+            && key_as_integers(key) < key_as_integers(from)
+        {
+            let matched = shared_prefix_len(key, from);
+            cursor.skip_smaller_keys(matched, from[matched]);
             cursor.advance()?;
         }
         Ok(cursor)
+    }
+
+    /// Skips, without decoding them, the next keys of the block that share the first `matched` bytes of the
+    /// current one, and go on with a byte below `limit`. The current key must be such a key.
+    fn skip_smaller_keys(&mut self, matched: usize, limit: u8) {
+        let mut rest = &self.block[self.block_offset..];
+        while let [shared, suffix_len, first, ..] = *rest
+            && let shared = usize::from(shared & !TOMBSTONE_BIT)
+            && (shared > matched || shared == matched && first < limit)
+            && let Some(later) = rest.get(2 + usize::from(suffix_len)..)
+        {
+            rest = later;
+        }
+        self.block_offset = self.block.len() - rest.len();
     }
 
     /// A cursor at the first key of the block to which this key would belong.

@@ -11,6 +11,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 use zstd::bulk::{Compressor, Decompressor};
 
 /// The first bytes of compressed data. No part begins like this.
@@ -19,6 +20,8 @@ const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 const MIN_BYTES_TO_COMPRESS: usize = 256;
 /// The level of zstd. Level 1 builds a Huffman table for each part: 40 % more time for 2 % fewer bytes.
 const ZSTD_LEVEL: i32 = -1;
+/// The size of a part's [`checksum`].
+pub(super) const CHECKSUM_BYTES: usize = 8;
 /// A file is full when it has reached this size.
 const MAX_FILE_BYTES: u64 = 1 << 30;
 /// A file is also full when it has this number of parts.
@@ -58,6 +61,11 @@ pub(crate) fn compress_part(bytes: &[u8]) -> Option<Vec<u8>> {
     }
     let compressed = COMPRESSOR.with_borrow_mut(|compressor| compressor.compress(bytes));
     compressed.ok().filter(|compressed| compressed.len() < bytes.len())
+}
+
+/// The checksum that follows a stored part. Its seed ties it to the part's name and version.
+pub(super) fn checksum(stored: &[u8], digest: Digest) -> [u8; CHECKSUM_BYTES] {
+    xxh3_64_with_seed(stored, xxh3_64(&digest.bytes())).to_le_bytes()
 }
 
 /// A file of parts that is being written.
@@ -111,7 +119,7 @@ impl PartWriter {
         let length = stored.len() as u32; // a block is much smaller than 4 GiB
         let location = PartLocation { file: self.number, offset, length, digest };
         self.changes.push((name.to_vec(), Some(Row { location, changed_at })));
-        self.writer.append(name, Some(stored))
+        self.writer.append(name, Some(&[stored, &checksum(stored, digest)].concat()))
     }
 
     /// Removes a part, if it is there.
