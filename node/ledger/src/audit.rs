@@ -32,7 +32,7 @@
 //! # Where to read on
 //!
 //! * `report` has the invariants and the report.
-//! * `steps` has the order of the checks, and `sums` the numbers on the worksheet.
+//! * `steps` has the passes and the order of their checks, and `sums` the numbers on the worksheet.
 //! * `keys` checks that each record is found by its key.
 //! * `persons` checks persons, relations, offers and transfers.
 //! * `bookings` checks debits, credits with references, applications and moves.
@@ -56,7 +56,7 @@ mod steps;
 mod sums;
 
 pub use report::{Audit, Finding, Invariant};
-pub use steps::{StateSource, audit_in_steps};
+pub use steps::{Pass, StateSource, audit_in_steps};
 pub use sums::{Worksheet, worksheet_cell_count};
 
 use crate::id::Area;
@@ -68,7 +68,8 @@ use sums::{InMemoryTotals, WorksheetSums};
 /// Checks a whole state in memory.
 pub fn audit(mut state: &State) -> Audit {
     let mut worksheet = alloc::vec![0; worksheet_cell_count(state) as usize]; // nodes have 64 bits
-    audit_in_steps(&mut state, &mut worksheet).expect("a state in memory never cancels the audit")
+    let passes = Pass::ALL.map(|pass| audit_in_steps(pass, &mut state, &mut worksheet));
+    Audit::combine(passes).expect("a state in memory never cancels the audit")
 }
 
 /// The context of one step of an audit.

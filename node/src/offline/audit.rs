@@ -51,9 +51,9 @@ pub fn audit(state: &State, node: NodeId, progress: &AuditProgress) -> Result<pb
         progress.records.fetch_add(records as u64, Ordering::Relaxed);
         !progress.stopped.load(Ordering::Relaxed)
     };
-    let DiskCheck { applied, mut ledger, same, different } =
-        state.check_disk(&should_continue)?.ok_or(AuditError::Stopped)?;
-    let audit = state.audit(&mut ledger, &should_continue)?.ok_or(AuditError::Stopped)?;
+    let check = state.check_disk(&should_continue)?.ok_or(AuditError::Stopped)?;
+    let audit = state.audit(&check, &should_continue)?.ok_or(AuditError::Stopped)?;
+    let DiskCheck { applied, same, different, .. } = check;
     let findings = |number: u8| {
         audit.findings.iter().filter(|finding| finding.invariant.number() == number).count() as u64
     };

@@ -7,7 +7,7 @@ pub(crate) mod pacer;
 
 use crate::inner::{CheckpointState, Inner};
 use crate::poison::StallDetector;
-use crate::settings::{EVICTION_ATTEMPTS, MemoryPressure};
+use crate::settings::MemoryPressure;
 use crate::store::parts::PartVisitor;
 use crate::{Applied, State};
 use host::fault::Fault;
@@ -177,11 +177,7 @@ impl Inner {
         self.checkpoint_index.store(applied.index(), Ordering::Relaxed);
 
         // The stored records are clean now, so they can be evicted.
-        for _ in 0..EVICTION_ATTEMPTS {
-            if self.with_ledger_fairly(|ledger| self.settings.evict(ledger)) == MemoryPressure::Low {
-                break;
-            }
-        }
+        self.settings.evict_until_fit(|evict| self.with_ledger_fairly(evict));
 
         let compacted = writing.store.compact(writing.manifest.clone(), steps);
         writing.manifest = writing.store.mark_on_corruption(compacted)?;

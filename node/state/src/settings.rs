@@ -2,6 +2,7 @@
 
 use crate::store::parallel::cores;
 use crate::{ReadMetrics, Steps};
+use ledger::audit::Pass;
 use ledger::state::EVICTION_STEPS;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -84,7 +85,7 @@ const MIN_RECENT_JOURNAL_BYTES: usize = 3 << 19;
 /// The memory for the records that a bill adds and changes, roughly.
 const DIRTY_BYTES_PER_TRANSACTION: usize = 2 << 10;
 /// The memory that dirty records may always take. With less, a node would do little but write checkpoints.
-const MIN_DIRTY_BYTES: usize = 40 << 20;
+const MIN_DIRTY_BYTES: usize = 32 << 20;
 /// Each time that the records exceed their budget by this much, eviction takes one step more at a time.
 const EXCESS_BYTES_PER_STEP: usize = 16 << 20;
 /// The most steps of eviction at a time, during which the ledger is locked.
@@ -92,7 +93,7 @@ const MAX_STEPS_AT_A_TIME: usize = 8;
 
 /// The number of eviction steps in two rounds of the CLOCK hand. The first round only clears the used bit of
 /// a record, and the second one evicts it.
-pub(crate) const EVICTION_ATTEMPTS: usize = 2 * EVICTION_STEPS;
+const EVICTION_ATTEMPTS: usize = 2 * EVICTION_STEPS;
 
 /// The size of the resident records, compared with their budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -115,10 +116,16 @@ impl StateSettings {
         }
     }
 
-    /// The settings for the records that an audit reads.
-    pub(crate) fn for_audit(&self) -> StateSettings {
-        let memory_bytes = Some(self.memory_bytes.map_or(AUDIT_MEMORY_BYTES, |bytes| bytes / 8));
-        StateSettings { memory_bytes, ..self.clone() }
+    /// The memory for the records of an audit, and as much for its running totals.
+    pub(crate) fn audit_bytes(&self) -> usize {
+        self.memory_bytes.map_or(AUDIT_MEMORY_BYTES, |bytes| bytes / 8)
+    }
+
+    /// The share of one pass in the memory and the threads of an audit.
+    pub(crate) fn for_audit_pass(&self) -> StateSettings {
+        let at_once = self.scan_threads.clamp(1, Pass::ALL.len());
+        let memory_bytes = Some(self.audit_bytes() / at_once);
+        StateSettings { memory_bytes, scan_threads: self.scan_threads / at_once, ..self.clone() }
     }
 
     pub(crate) fn block_cache_bytes(&self) -> usize {
@@ -139,30 +146,39 @@ impl StateSettings {
 
     /// Evicts some records if they exceed their budget. Returns the pressure before that.
     pub(crate) fn evict(&self, ledger: &mut ledger::State) -> MemoryPressure {
-        let Some(memory) = self.memory_bytes else { return MemoryPressure::Low };
-        let bytes = ledger.resident_bytes();
-        let budget = memory / 2;
-        if bytes <= budget {
-            // Near the budget, caching whole chunks would soon evict the records that are used.
-            ledger.keep_whole_chunks(bytes <= budget / 2);
-            return MemoryPressure::Low;
-        }
-        ledger.keep_whole_chunks(false);
-        ledger.evict();
-        let Some(excess) = bytes.checked_sub(budget + budget / 8 + 1) else { return MemoryPressure::High };
-        // With a small budget, one step evicts fewer records than an entry or a query reads.
-        for _ in 0..(excess / EXCESS_BYTES_PER_STEP).min(MAX_STEPS_AT_A_TIME - 1) {
-            ledger.evict();
-        }
-        MemoryPressure::Critical
+        let (pressure, _) = self.evict_and_count_steps(ledger);
+        pressure
     }
 
-    /// Evicts unused records until the rest fits into the budget, or no more can be evicted.
-    pub(crate) fn evict_until_fit(&self, ledger: &mut ledger::State) {
-        for _ in 0..EVICTION_ATTEMPTS {
-            if self.evict(ledger) == MemoryPressure::Low {
-                break;
+    fn evict_and_count_steps(&self, ledger: &mut ledger::State) -> (MemoryPressure, usize) {
+        let Some(memory) = self.memory_bytes else { return (MemoryPressure::Low, 0) };
+        let bytes = ledger.resident_bytes();
+        let budget = memory / 2;
+        // Near the budget, caching whole chunks would soon evict the records that are used.
+        ledger.keep_whole_chunks(bytes <= budget / 2);
+        let (pressure, steps) = match bytes.checked_sub(budget + budget / 8 + 1) {
+            _ if bytes <= budget => (MemoryPressure::Low, 0),
+            None => (MemoryPressure::High, 1),
+            // With a small budget, one step evicts fewer records than an entry or a query reads.
+            Some(excess) => {
+                (MemoryPressure::Critical, MAX_STEPS_AT_A_TIME.min(1 + excess / EXCESS_BYTES_PER_STEP))
             }
+        };
+        (0..steps).for_each(|_| ledger.evict());
+        (pressure, steps)
+    }
+
+    /// Evicts unused records until the rest fits into the budget, or no more can be evicted. `with_ledger`
+    /// lends the ledger for a few steps at a time.
+    pub(crate) fn evict_until_fit(
+        &self,
+        mut with_ledger: impl FnMut(&dyn Fn(&mut ledger::State) -> usize) -> usize,
+    ) {
+        let mut taken = 0;
+        while taken < EVICTION_ATTEMPTS
+            && let steps @ 1.. = with_ledger(&|ledger| self.evict_and_count_steps(ledger).1)
+        {
+            taken += steps;
         }
     }
 }

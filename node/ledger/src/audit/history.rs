@@ -5,7 +5,6 @@ use super::sums::{Cell, PersonSum, RelationSum};
 use super::{Auditor, Invariant, signed};
 use crate::id::{PaymentId, Person, RelationId};
 use crate::state::{PaymentNo, PaymentRecord, PersonNo, PersonRecord, RecordNo, RelationNo, RelationRecord};
-use alloc::vec::Vec;
 use core::ops::Range;
 
 /// A link of a history as a number for the worksheet. Zero stands for none.
@@ -14,6 +13,22 @@ fn encode_link<R>(last: Option<RecordNo<R>>) -> i128 {
 }
 
 impl Auditor<'_, '_> {
+    /// Puts the parties of some relations on the worksheet, beside their sums. Payments and grants would
+    /// otherwise read the relations at random.
+    pub(super) fn note_parties(&mut self, range: Range<usize>) {
+        for (relation, _, record) in self.state.relations.within(range) {
+            let [donor, beneficiary] = [record.donor, record.beneficiary].map(|party| party.row_id() as i128);
+            self.sums.replace(RelationSum::Parties.of(relation), donor << u64::BITS | beneficiary);
+        }
+    }
+
+    /// The donor and the beneficiary of a relation.
+    pub(super) fn parties(&mut self, relation: RelationNo) -> [PersonNo; 2] {
+        assert!(relation < self.state.relations.next_number(), "a record names a missing relation");
+        let both = self.sums.get(RelationSum::Parties.of(relation));
+        [both >> u64::BITS, both].map(|row_id| self.state.persons.number_of_row(row_id as u64 as usize))
+    }
+
     /// Appends a record to a history. Returns true if the record links to the previous head.
     pub(super) fn append_to_history<R>(
         &mut self,
@@ -34,7 +49,7 @@ impl Auditor<'_, '_> {
         let mut follows =
             self.append_to_history(PersonSum::LastPayment.of(record.beneficiary), record.previous, number);
         for leg in &record.legs {
-            let donor = self.state.relations[leg.relation].donor;
+            let [donor, _] = self.parties(leg.relation);
             follows &= self.append_to_history(PersonSum::LastAid.of(donor), leg.previous, number);
         }
         self.audit.check(Invariant::OneEffect, id, follows, "a payment is missing in a history");
@@ -42,15 +57,9 @@ impl Auditor<'_, '_> {
 
     /// Checks invariant 8 for the next grants.
     pub(super) fn check_grants(&mut self, range: Range<usize>) {
-        let relations = &self.state.relations;
-        let grants = self.state.grants.within(range);
-        relations.prefetch_numbers(&grants.clone().map(|(.., record)| record.relation).collect::<Vec<_>>());
-        for (number, id, record) in grants {
-            let follows = self.append_to_history(
-                PersonSum::LastGrant.of(relations[record.relation].donor),
-                record.previous,
-                number,
-            );
+        for (number, id, record) in self.state.grants.within(range) {
+            let [donor, _] = self.parties(record.relation);
+            let follows = self.append_to_history(PersonSum::LastGrant.of(donor), record.previous, number);
             self.audit.check(Invariant::OneEffect, id, follows, "a grant is missing in its donor's history");
 
             self.sums.add(RelationSum::Granted.of(record.relation), signed(record.amount));

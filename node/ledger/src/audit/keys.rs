@@ -10,9 +10,8 @@ use core::fmt::Debug;
 use tables::Key;
 
 impl StepwiseAudit<'_> {
-    /// Checks invariants 8 and 9 for the tables whose records are found by a hash. Returns true if every
-    /// invoice is found.
-    pub(super) fn check_keys(&mut self) -> Option<bool> {
+    /// Checks invariants 8 and 9: persons are found by their ids, and bookings by their references.
+    pub(super) fn check_keys_of_persons_and_bookings(&mut self) -> Option<()> {
         let message = "the person cannot be found by id";
         self.check_keys_of(|state| &state.persons, |id, _| *id, Invariant::OnePair, message)?;
         let message = "the reference does not lead to its booking";
@@ -22,6 +21,11 @@ impl StepwiseAudit<'_> {
             Invariant::OneEffect,
             message,
         )?;
+        Some(())
+    }
+
+    /// Checks invariant 9 for revisions and invoices. Returns true if every invoice is found.
+    pub(super) fn check_keys_of_bills(&mut self) -> Option<bool> {
         let message = "a bill is not found by its number";
         self.check_keys_of(|state| &state.revisions, |(_, bill), _| *bill, Invariant::OnePair, message)?;
         self.check_keys_of(

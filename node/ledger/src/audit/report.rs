@@ -78,6 +78,19 @@ impl Default for Audit {
 }
 
 impl Audit {
+    /// Combines the reports of passes. None if one of them was cancelled.
+    pub fn combine(passes: impl IntoIterator<Item = Option<Audit>>) -> Option<Audit> {
+        let mut all = Audit::default();
+        for pass in passes {
+            let Audit { checks, findings, omitted } = pass?;
+            all.checks.iter_mut().zip(checks).for_each(|((_, sum), (_, count))| *sum += count);
+            all.findings.extend(findings);
+            all.omitted += omitted + all.findings.len().saturating_sub(MAX_FINDINGS) as u64;
+            all.findings.truncate(MAX_FINDINGS);
+        }
+        Some(all)
+    }
+
     /// True if everything holds.
     pub fn is_clean(&self) -> bool {
         self.findings.is_empty()

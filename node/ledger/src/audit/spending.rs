@@ -42,7 +42,8 @@ impl Auditor<'_, '_> {
                 self.sums.add(PersonSum::Held.of(record.beneficiary), signed(record.own));
                 self.sums.add(PersonSum::Holds.of(record.beneficiary), 1);
                 for leg in &record.legs {
-                    self.sums.add(PersonSum::Holds.of(state.relations[leg.relation].donor), 1);
+                    let [donor, _] = self.parties(leg.relation);
+                    self.sums.add(PersonSum::Holds.of(donor), 1);
                     self.sums.add(RelationSum::Held.of(leg.relation), signed(leg.amount));
                 }
             }
@@ -54,8 +55,6 @@ impl Auditor<'_, '_> {
         let state = self.state;
         let payments = state.payments.within(range);
         let records = payments.clone().map(|(.., record)| record);
-        let legs = records.clone().flat_map(|record| &record.legs);
-        state.relations.prefetch_numbers(&legs.map(|leg| leg.relation).collect::<Vec<_>>());
         let with_own = records.filter(|record| !record.own.amount.is_zero());
         state.persons.prefetch_numbers(&with_own.map(|record| record.beneficiary).collect::<Vec<_>>());
         for (number, id, record) in payments {
@@ -91,8 +90,8 @@ impl Auditor<'_, '_> {
                 signed(record.own.amount) - signed(record.own.refunded),
             );
             for leg in &record.legs {
-                let quota = &state.relations[leg.relation];
-                let is_valid = quota.beneficiary == record.beneficiary;
+                let [donor, beneficiary] = self.parties(leg.relation);
+                let is_valid = beneficiary == record.beneficiary;
                 let message = "a leg uses the relation of another beneficiary";
                 self.audit.expect(Invariant::OwnSpend, id, is_valid, message);
 
@@ -100,7 +99,7 @@ impl Auditor<'_, '_> {
                 let message = "money moved across provinces while an area was closed";
                 self.audit.check(Invariant::Openness, id, open, message);
 
-                self.sums.add(PersonSum::Spent.of(quota.donor), signed(leg.amount) - signed(leg.refunded));
+                self.sums.add(PersonSum::Spent.of(donor), signed(leg.amount) - signed(leg.refunded));
                 self.sums.add(RelationSum::Used.of(leg.relation), signed(leg.amount));
             }
         }

@@ -27,13 +27,58 @@ impl StateSource for &State {
     }
 }
 
-/// Checks the whole state in steps. Returns none if the source has cancelled the audit.
-pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Worksheet) -> Option<Audit> {
+/// A share of the checks. The passes need nothing from one another, so they can run at the same time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Pass {
+    /// Adds up the money, and the keys of the indexes. Only this pass uses the worksheet.
+    Sums,
+    /// Checks that requests and references have one effect each, and that persons are found by their ids.
+    Requests,
+    /// Checks that bills are paid once.
+    Bills,
+}
+
+impl Pass {
+    /// All passes, the longest first.
+    pub const ALL: [Pass; 3] = [Pass::Sums, Pass::Requests, Pass::Bills];
+}
+
+/// Makes one pass over the state, in steps. Returns none if the source has cancelled the audit.
+pub fn audit_in_steps(
+    pass: Pass,
+    source: &mut dyn StateSource,
+    worksheet: &mut dyn Worksheet,
+) -> Option<Audit> {
     let sums = WorksheetSums::new(source.state(), worksheet);
     let mut steps =
         StepwiseAudit { source, audit: Audit::default(), sums, totals: InMemoryTotals::default() };
-    let are_invoices_found = steps.check_keys()?;
-    // The order matters: the records that add to a sum are scanned before the record that must equal it.
+    match pass {
+        Pass::Sums => check_sums(&mut steps),
+        Pass::Requests => check_requests(&mut steps),
+        Pass::Bills => check_bills(&mut steps),
+    }?;
+    Some(steps.audit)
+}
+
+fn check_requests(steps: &mut StepwiseAudit<'_>) -> Option<()> {
+    steps.check_keys_of_persons_and_bookings()?;
+    steps.scan_table(|state| state.requests.slot_count(), |auditor, range| auditor.check_requests(range))
+}
+
+fn check_bills(steps: &mut StepwiseAudit<'_>) -> Option<()> {
+    let are_invoices_found = steps.check_keys_of_bills()?;
+    steps.scan_table(|state| state.payments.len(), |auditor, range| auditor.count_paid_bills(range))?;
+    steps.scan_table(|state| state.invoices.len(), |auditor, range| auditor.count_claims(range))?;
+    if !are_invoices_found || steps.totals.unclaimed_bills != 0 {
+        steps.scan_table(|state| state.payments.len(), |auditor, range| auditor.check_paid_once(range))?;
+    }
+    steps.scan_table(|state| state.revisions.len(), |auditor, range| auditor.check_revisions(range))?;
+    steps.run_step(0, |auditor| auditor.check_debts())
+}
+
+/// The order matters: the records that add to a sum are scanned before the record that must equal it.
+fn check_sums(steps: &mut StepwiseAudit<'_>) -> Option<()> {
+    steps.scan_table(|state| state.relations.len(), |auditor, range| auditor.note_parties(range))?;
     steps.scan_table(
         |state| state.refunds.len(),
         |auditor, refunds| {
@@ -45,16 +90,9 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
         |state| state.payments.len(),
         |auditor, payments| {
             auditor.check_payments(payments.clone());
-            auditor.count_paid_bills(payments.clone());
             auditor.add_index_keys(IndexedRanges { payments, ..IndexedRanges::default() });
         },
     )?;
-    steps.scan_table(|state| state.invoices.len(), |auditor, range| auditor.count_claims(range))?;
-    if !are_invoices_found || steps.totals.unclaimed_bills != 0 {
-        steps.scan_table(|state| state.payments.len(), |auditor, range| auditor.check_paid_once(range))?;
-    }
-    steps.scan_table(|state| state.revisions.len(), |auditor, range| auditor.check_revisions(range))?;
-    steps.run_step(0, |auditor| auditor.check_debts())?;
     steps.scan_table(|state| state.grants.len(), |auditor, range| auditor.check_grants(range))?;
     steps.scan_table(
         |state| state.bookings.len(),
@@ -126,7 +164,6 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
         },
     )?;
 
-    steps.scan_table(|state| state.requests.slot_count(), |auditor, range| auditor.check_requests(range))?;
     steps.scan_records(steps.source.state().premiums.iter(), |auditor, premiums| {
         auditor.check_premiums(premiums)
     })?;
@@ -135,8 +172,7 @@ pub fn audit_in_steps(source: &mut dyn StateSource, worksheet: &mut dyn Workshee
     steps.scan_records(further, |auditor, premiums| auditor.check_premiums(premiums))?;
     steps.check_clearing()?;
     steps.check_disbursements()?;
-    steps.run_step(0, |auditor| auditor.check_indexes())?;
-    Some(steps.audit)
+    steps.run_step(0, |auditor| auditor.check_indexes())
 }
 
 /// An audit in progress.

@@ -4,7 +4,7 @@
 use crate::id::{Area, Institution, Position, Province};
 use crate::stamp::Month;
 use crate::state::{CaseNo, InstitutionNo, ObligationNo, PaymentNo, PersonNo, RelationNo, Scope, State, Use};
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 /// Storage for the running sums of an audit, with [`worksheet_cell_count`] cells. All are zero at first.
@@ -48,6 +48,8 @@ pub(super) enum PersonSum {
 /// The numbers of a relation.
 #[derive(Clone, Copy)]
 pub(super) enum RelationSum {
+    /// No sum, but the numbers of the donor and the beneficiary.
+    Parties,
     Used,
     Held,
     Granted,
@@ -173,6 +175,20 @@ pub(super) struct NetTally {
 /// The statistics by the donor's province, the beneficiary's province, scope and use.
 pub(super) type Tallies = BTreeMap<(Province, Province, Scope, Use), NetTally>;
 
+/// The positions of the remembered requests, with one bit for each.
+#[derive(Default)]
+pub(super) struct PositionSet(BTreeMap<(u64, u16), u64>);
+
+impl PositionSet {
+    /// Adds a position. Returns true if it is new.
+    pub(super) fn insert(&mut self, Position { index, offset }: Position) -> bool {
+        let word = self.0.entry((index, offset / 64)).or_default();
+        let before = *word;
+        *word |= 1 << (offset % 64);
+        *word != before
+    }
+}
+
 /// The small running sums, which are kept in memory.
 #[derive(Default)]
 pub(super) struct InMemoryTotals {
@@ -189,8 +205,7 @@ pub(super) struct InMemoryTotals {
     pub(super) unclaimed_bills: i64,
     /// The institutions that were looked up. Each has many payments.
     pub(super) institutions: BTreeMap<Institution, Option<InstitutionNo>>,
-    /// The positions of the remembered requests.
-    pub(super) positions: BTreeSet<Position>,
+    pub(super) positions: PositionSet,
     /// The rows after those that the last requests have created.
     pub(super) next_payment: usize,
     pub(super) next_relation: usize,

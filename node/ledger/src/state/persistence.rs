@@ -10,7 +10,7 @@ use crate::codec::{self, DecodeError};
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use tables::{KeyChange, Part, PartName, Storage};
+use tables::{Collection, KeyChange, Part, PartName, Storage};
 
 impl State {
     /// The numbers of all tables. The names of their parts begin with them.
@@ -82,9 +82,9 @@ impl State {
 
         let [old, new] =
             [older, self].map(|state| state.derive_index_keys(state.rows_in_chunk(table, chunk)));
-        let old = BTreeSet::from_iter(old.ok()?);
-        let new = BTreeSet::from_iter(new.ok()?);
-        changes.extend(old.symmetric_difference(&new).map(|key| (*key, new.contains(key))));
+        let mut gone = BTreeSet::from_iter(old.ok()?);
+        changes.extend(new.ok()?.into_iter().filter(|key| !gone.remove(key)).map(|key| (key, true)));
+        changes.extend(gone.into_iter().map(|key| (key, false)));
         Some(changes)
     }
 
@@ -137,6 +137,15 @@ impl State {
         for table in TABLE_SPECS {
             table.field.get_mut(self).drop_fetched();
         }
+    }
+
+    /// Like [`State::drop_fetched`], but keeps the registers, whose records a scan of other tables looks up
+    /// again and again.
+    pub fn drop_fetched_history(&mut self) {
+        self.institutions.trim_fetched();
+        self.persons.trim_fetched();
+        self.relations.trim_fetched();
+        self.drop_fetched();
     }
 
     /// Sets whether a read keeps the whole chunk of its record in memory, or only the record.

@@ -438,6 +438,15 @@ impl Collection for Requests {
         self.answers.attach_storage(storage.clone(), table);
     }
 
+    /// Only for a scan of all answers: none is found by its request then.
+    fn open_lazily(&mut self, last_name: &[u8], records: &[u8]) -> Result<(), DecodeError> {
+        self.answers.open(last_name, records)
+    }
+
+    fn drop_fetched(&mut self) {
+        self.answers.drop_fetched();
+    }
+
     fn evict(&mut self) {
         self.answers.evict();
     }

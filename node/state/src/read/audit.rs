@@ -9,19 +9,18 @@ use crate::store::parts::{PartLocation, Parts, TRAILER_NAME};
 use crate::store::reader::CheckpointReader;
 use crate::{Applied, State, StateSettings};
 use host::fault::Fault;
-use ledger::audit::{Audit, StateSource};
+use ledger::audit::{Audit, Pass, StateSource, audit_in_steps};
 use ledger::digest::Digest;
 use std::collections::HashMap;
 use std::ops::ControlFlow;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The state as it is on the disk, and its comparison with the one in memory.
 pub struct DiskCheck {
     /// Its position.
     pub applied: Applied,
-    /// Its ledger. It reads its records when they are needed.
-    pub ledger: Box<ledger::State>,
+    disk: Arc<CheckpointReader>,
     /// The number of parts that have the same records in memory, or are not resident.
     pub same: u64,
     /// The number of parts that differ, or that only memory has.
@@ -62,8 +61,8 @@ impl State {
             Ok(())
         };
         let applied = inner.checkpoint(&mut writing, Some(&mut inspect))?;
-        let disk =
-            Arc::new(CheckpointReader::pinned(writing.store.clone(), inner.poison.clone(), &inner.settings));
+        let settings = inner.settings.for_audit_pass();
+        let disk = Arc::new(CheckpointReader::pinned(writing.store.clone(), inner.poison.clone(), &settings));
         drop(writing);
         // Read every part back, and compare it.
         inner.poison.run("read state", &inner.dir, || {
@@ -90,35 +89,54 @@ impl State {
             if is_cancelled {
                 return Ok(None);
             }
-            let ledger = load::load_lazily(&disk, &inner.settings.for_audit(), &mut || {});
-            let ledger = disk.store.mark_on_corruption(ledger)?;
-            Ok(Some(DiskCheck { applied, ledger, same, different: different + in_memory.len() as u64 }))
+            Ok(Some(DiskCheck { applied, disk, same, different: different + in_memory.len() as u64 }))
         })
     }
 
-    /// Audits the ledger of a [`DiskCheck`]. Its records and its running totals may each take an eighth of
-    /// the memory.
+    /// Audits the ledger of a [`DiskCheck`], with a thread for each pass if there are enough. Its records and
+    /// its running totals may each take an eighth of the memory.
     ///
     /// `should_continue` gets the number of records in each step. If it returns false, the audit ends without
     /// a result. Fails if the disk cannot be read or written, or its content is damaged.
     pub fn audit(
         &self,
+        check: &DiskCheck,
+        should_continue: &(dyn Fn(usize) -> bool + Sync),
+    ) -> Result<Option<Audit>, Fault> {
+        let reports = Pass::ALL.map(|_| OnceLock::new());
+        run_jobs(reports.len(), self.inner.settings.scan_threads, |position| {
+            let mut ledger = self.ledger_to_audit(check)?;
+            let report = self.audit_pass(Pass::ALL[position], &mut ledger, should_continue)?;
+            reports[position].get_or_init(|| report);
+            Ok(())
+        })?;
+        Ok(Audit::combine(reports.map(|report| report.into_inner().flatten())))
+    }
+
+    /// Opens the ledger of a check. It reads its records when they are needed.
+    pub(crate) fn ledger_to_audit(
+        &self,
+        DiskCheck { disk, .. }: &DiskCheck,
+    ) -> Result<Box<ledger::State>, Fault> {
+        let inner = &self.inner;
+        let load =
+            || disk.store.mark_on_corruption(load::load_for_audit(disk, &inner.settings.for_audit_pass()));
+        inner.poison.run("read state", &inner.dir, load)
+    }
+
+    pub(crate) fn audit_pass(
+        &self,
+        pass: Pass,
         ledger: &mut ledger::State,
         should_continue: &dyn Fn(usize) -> bool,
     ) -> Result<Option<Audit>, Fault> {
         let inner = &self.inner;
-        let settings = self.inner.settings.for_audit();
-        let memory = settings.memory_bytes.unwrap_or(usize::MAX);
-        let mut sheet = SpillingWorksheet::new(
-            &inner.dir.join("snap"),
-            ledger::audit::worksheet_cell_count(ledger),
-            memory,
-        )?;
-        let mut context = AuditContext { ledger, settings, should_continue };
+        let cells = if pass == Pass::Sums { ledger::audit::worksheet_cell_count(ledger) } else { 0 };
+        let mut sheet = SpillingWorksheet::new(&inner.dir.join("snap"), cells, inner.settings.audit_bytes())?;
+        let mut context = AuditContext { ledger, settings: inner.settings.for_audit_pass(), should_continue };
 
         // A record that cannot be read has poisoned the state already. Any other panic ends only the audit.
-        let audit =
-            catch_panic("audit", &inner.dir, || Ok(ledger::audit::audit_in_steps(&mut context, &mut sheet)));
+        let audit = catch_panic("audit", &inner.dir, || Ok(audit_in_steps(pass, &mut context, &mut sheet)));
         inner.poison.check()?;
         sheet.check()?;
         audit
@@ -138,8 +156,8 @@ impl StateSource for AuditContext<'_> {
     }
 
     fn step_done(&mut self, records: usize) -> bool {
-        self.settings.evict_until_fit(self.ledger);
-        self.ledger.trim_fetched();
+        self.ledger.drop_fetched_history();
+        self.settings.evict_until_fit(|evict| evict(self.ledger));
         (self.should_continue)(records)
     }
 }

@@ -22,7 +22,7 @@ impl ReadView {
     /// Reads some records, and then evicts them. If the disk is damaged, it poisons the state and panics.
     pub fn read<T>(&mut self, read: impl FnOnce(&ledger::State) -> T) -> T {
         let found = read(&self.ledger);
-        self.settings.evict_until_fit(&mut self.ledger);
+        self.settings.evict_until_fit(|evict| evict(&mut self.ledger));
         self.ledger.trim_fetched();
         found
     }

@@ -18,8 +18,10 @@ use ledger::state::{KeyChange, PartName};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+/// The number of parts in the smallest slice.
+const MIN_PARTS_PER_SLICE: usize = if cfg!(test) { 4 } else { 256 };
 /// The number of parts whose keys are sorted in memory. They have half a million records.
-const PARTS_PER_SLICE: usize = if cfg!(test) { 4 } else { 8_192 };
+const MAX_PARTS_PER_SLICE: usize = if cfg!(test) { 4 } else { 8_192 };
 /// The number of runs that one merge reads.
 const RUNS_PER_MERGE: usize = if cfg!(test) { 3 } else { 96 };
 /// The share of `state.memory` that each thread needs.
@@ -70,13 +72,13 @@ pub(super) fn has_keys(part: &[u8]) -> bool {
     PartName::try_from(part).is_ok_and(|[table, ..]| ledger::State::loads_lazily(table))
 }
 
-/// The name of the first part of each slice.
+/// The name of the first part of each slice. A small state has smaller slices, so that each thread gets one.
 fn slice_start_names(store: &Store, settings: &StateSettings) -> Result<Vec<Vec<u8>>, Fault> {
     let mut starts = Vec::new();
     let mut count = 0usize;
     store.parts().scan(&[], TRAILER_NAME, |name, _| {
         if has_keys(name) {
-            if count.is_multiple_of(PARTS_PER_SLICE) {
+            if count.is_multiple_of(MIN_PARTS_PER_SLICE) {
                 settings.steps.at("parts sliced");
                 starts.push(name.to_vec());
             }
@@ -84,7 +86,8 @@ fn slice_start_names(store: &Store, settings: &StateSettings) -> Result<Vec<Vec<
         }
         Ok(())
     })?;
-    Ok(starts)
+    let step = (starts.len() / MAX_THREADS).clamp(1, MAX_PARTS_PER_SLICE / MIN_PARTS_PER_SLICE);
+    Ok(starts.into_iter().step_by(step).collect())
 }
 
 /// The keys of the records in a range of parts.

@@ -53,6 +53,16 @@ pub(crate) fn load_without_requests(
     load_tables(disk, settings, &tables, &mut || {})
 }
 
+/// Like [`load_without_requests`], but their answers can be scanned.
+pub(crate) fn load_for_audit(
+    disk: &Arc<CheckpointReader>,
+    settings: &StateSettings,
+) -> Result<Box<ledger::State>, Fault> {
+    let mut ledger = load_without_requests(disk, settings)?;
+    open_table(&mut ledger, disk, REQUESTS_TABLE)?;
+    Ok(ledger)
+}
+
 fn load_tables(
     disk: &Arc<CheckpointReader>,
     settings: &StateSettings,
@@ -71,9 +81,9 @@ fn load_tables(
             on_progress();
             loaded += 1;
             if loaded.is_multiple_of(PARTS_PER_STEP) {
-                settings.evict_until_fit(&mut ledger);
+                settings.evict_until_fit(|evict| evict(&mut ledger));
             }
-            load_part(&mut ledger, disk, name, &parts.read(name, row.location)?)
+            load_part(&mut ledger, disk, name, &parts.read_by_checksum(name, row.location)?)
         })?;
     }
     ledger.finish_loading();

@@ -2,6 +2,7 @@
 
 use super::*;
 use host::clock::unsigned_transaction;
+use ledger::audit::Pass;
 use ledger::rules::{ActivateRules, Tick};
 use ledger::{Call, Caller};
 use std::sync::atomic::AtomicBool;
@@ -222,15 +223,45 @@ fn an_audit_with_little_memory_counts_what_one_in_memory_does_while_the_node_goe
     let (_root, state) = replayed(&log, 100);
     let mut plain = ledger::State::new();
     log.entries[..100].iter().for_each(|entry| entry.decide(&mut plain));
-    let mut ledger = state.check_disk(&|_| true).expect("read").expect("not ended").ledger;
+    let check = state.check_disk(&|_| true).expect("read").expect("not ended");
+    let mut ledger = state.ledger_to_audit(&check).expect("read");
     let should_continue = |_| {
         let next = (state.applied().index() + 2).min(120);
         log.replay(&state, next).and_then(|()| state.checkpoint()).is_ok()
     };
-    let audit = state.audit(&mut ledger, &should_continue).expect("read").expect("not ended");
+    let passes = Pass::ALL.map(|pass| state.audit_pass(pass, &mut ledger, &should_continue).expect("read"));
+    let audit = ledger::audit::Audit::combine(passes).expect("not ended");
     assert!(audit.is_clean() && state.applied().index() == 120, "{audit}");
     assert_eq!(audit.checks, ledger::audit(&plain).checks);
     assert!(ledger.resident_bytes() < plain.resident_bytes() / 3, "{} bytes", ledger.resident_bytes());
+}
+
+#[test]
+fn the_passes_of_an_audit_run_at_once_and_count_what_one_thread_does() {
+    let log = TestLog::random(52, Shape { entries: 60, persons: 300, steps: 40 });
+    let root = memory_dir();
+    let state =
+        State::open(root.path(), StateSettings { scan_threads: 6, ..small_settings() }).expect("open");
+    log.replay(&state, 60).expect("replay");
+    let check = state.check_disk(&|_| true).expect("read").expect("not ended");
+
+    // Each thread waits in its first step until all passes have begun.
+    let threads = parking_lot::Mutex::new(std::collections::HashSet::new());
+    let all_begun = std::sync::Barrier::new(Pass::ALL.len());
+    let meet = |_| {
+        let is_first_step = threads.lock().insert(std::thread::current().id());
+        if is_first_step {
+            all_begun.wait();
+        }
+        true
+    };
+    let audit = state.audit(&check, &meet).expect("read").expect("not ended");
+    assert!(audit.is_clean(), "{audit}");
+    assert_eq!(audit.checks, ledger::audit(&log.ledger).checks);
+
+    let has_ended = std::sync::atomic::AtomicBool::new(false);
+    let end_one_pass = |_| has_ended.swap(true, std::sync::atomic::Ordering::Relaxed);
+    assert!(state.audit(&check, &end_one_pass).expect("read").is_none(), "two passes are no audit");
 }
 
 #[test]

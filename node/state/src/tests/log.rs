@@ -204,10 +204,12 @@ impl TestLog {
         let applied = state.applied();
         assert_eq!(applied, self.at(applied.index()), "{what}: a state that never was");
         let reread = state.check_disk(&|_| true).unwrap_or_else(|fault| panic!("{what}: {fault}"));
-        let DiskCheck { applied: stored, mut ledger, same, different } = reread.expect("nobody ended it");
-        assert!(same > 0 && different == 0, "{what}: {different} parts differ on disk, {same} do not");
-        assert_eq!((&stored, ledger.digest), (&applied, applied.digest), "{what}: another state on disk");
-        let audit = state.audit(&mut ledger, &|_| true).expect("it can be read").expect("nobody ended it");
+        let check = reread.expect("nobody ended it");
+        let DiskCheck { applied: stored, same, different, .. } = &check;
+        let ledger = state.ledger_to_audit(&check).expect("it can be read");
+        assert!(*same > 0 && *different == 0, "{what}: {different} parts differ on disk, {same} do not");
+        assert_eq!((stored, ledger.digest), (&applied, applied.digest), "{what}: another state on disk");
+        let audit = state.audit(&check, &|_| true).expect("it can be read").expect("nobody ended it");
         assert!(audit.is_clean(), "{what}: {audit}");
     }
 

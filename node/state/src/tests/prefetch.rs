@@ -165,8 +165,8 @@ fn an_audit_from_disk_finds_a_key_that_is_used_twice_and_a_bill_without_its_clai
     for (damage, message) in cases {
         let (_root, state) = replayed(&log, 300);
         state.modify_unlogged(damage);
-        let mut ledger = state.check_disk(&|_| true).expect("it is read").expect("to its end").ledger;
-        let audit = state.audit(&mut ledger, &|_| true).expect("it is read").expect("to its end");
+        let check = state.check_disk(&|_| true).expect("it is read").expect("to its end");
+        let audit = state.audit(&check, &|_| true).expect("it is read").expect("to its end");
         assert!(audit.findings.iter().any(|finding| finding.message == message), "{message}: {audit}");
     }
 }
