@@ -337,6 +337,40 @@ async fn entries_of_an_older_term_are_read_after_a_truncation() {
     assert!(read.iter().map(|entry| entry.log_id.index).eq(0..=next));
 }
 
+/// The same, in a file that was begun before its node got less memory, and so smaller files.
+#[tokio::test]
+async fn entries_of_an_older_term_are_read_after_the_files_have_become_smaller() {
+    let script = Script::random(40, &mut rng(1, 1));
+    let size = |index: &u64| script.step(*index).batch.as_ref().map(|batch| batch.bytes().len());
+    let filled = (1..=script.last()).filter(|index| size(index).is_some()).min_by_key(size).expect("a batch");
+    let of_term = |term, index| openraft::Entry {
+        log_id: log_id(term, index),
+        payload: entry(&script, 1, filled).payload,
+    };
+    let root = memory();
+    let folder = root.path().join("log");
+    let files = || std::fs::read_dir(&folder).expect("a folder").count();
+    let large = LogSettings { cache_bytes: 1 << 10, chunk_bytes: 256 << 10 };
+    let mut log = LogStore::open(&folder, NODE, large).expect("the log opens");
+    log.append([of_term(1, 0)], IOFlushed::noop()).await.expect("appended");
+    let mut next = 1;
+    let first = files();
+    while files() == first {
+        log.append([of_term(2, next)], IOFlushed::noop()).await.expect("appended");
+        next += 1;
+    }
+    log.truncate_after(Some(log_id(1, 0))).await.expect("cut");
+    let end = next / 2;
+    let entries: Vec<_> = (1..end).map(|index| of_term(1, index)).collect();
+    log.append(entries, IOFlushed::noop()).await.expect("appended");
+    drop(log);
+
+    let small = LogSettings { chunk_bytes: 8 << 10, ..large };
+    let mut log = LogStore::open(&folder, NODE, small).expect("the log opens again");
+    let read = log.try_get_log_entries(0..end).await.expect("read");
+    assert!(read.iter().map(|entry| entry.log_id.index).eq(0..end));
+}
+
 /// Runs a script without images. Returns the storage's promises.
 fn run_without_images(script: &Arc<Script>, root: &Path, seed: u64) -> Promises {
     let scratch = memory();

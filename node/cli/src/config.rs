@@ -126,6 +126,7 @@ impl Config {
         let mut config = Config { values };
         config.drop_overridden_id_parts();
         config.check_formats()?;
+        config.fit_log_into_memory();
         config.merge_monitor_address()?;
         config.check_limits()?;
         allowed_memory.map_or(Ok(()), |allowed| config.check_memory(allowed))?;
@@ -142,6 +143,18 @@ impl Config {
         self.values.retain(|name, value| {
             !matches!(*name, "province" | "incarnation") || value.origin.priority() >= priority
         });
+    }
+
+    /// Lowers the default sizes of the log for a node with little memory, which holds the log's last file, too.
+    fn fit_log_into_memory(&mut self) {
+        let Some(text) = self.optional_size("state.memory").and_then(memory::small_log_setting) else {
+            return;
+        };
+        for (name, value) in &mut self.values {
+            if matches!(*name, "raft.log_cache" | "raft.log_chunk") && value.origin == ValueOrigin::Default {
+                value.text.clone_from(&text);
+            }
+        }
     }
 
     /// Moves `monitor.listen` to `listen.console`, which is the same setting, unless that one has a higher
@@ -437,6 +450,18 @@ mod tests {
         assert_eq!(origin("raft.keep_entries"), Some(ValueOrigin::File(file.path().into(), 5)));
         assert_eq!(origin("listen.api"), Some(ValueOrigin::Default));
         assert_eq!(config.node().map_err(|error| error.to_string()), Ok(32_000_001));
+    }
+
+    #[test]
+    fn a_node_with_little_memory_has_smaller_log_files_unless_their_size_is_set() {
+        let sizes = |flags: &[(&'static str, String)]| {
+            let config = Config::gather(flags, no_variables, None).expect("good settings");
+            ["raft.log_cache", "raft.log_chunk"].map(|name| config.size(name) >> 20)
+        };
+        for (memory, mib) in [("16MiB", 16), ("512MiB", 32), ("1GiB", 64)] {
+            assert_eq!(sizes(&[("state.memory", memory.into())]), [mib, mib], "{memory}");
+        }
+        assert_eq!(sizes(&[("state.memory", "16MiB".into()), ("raft.log_chunk", "64MiB".into())]), [16, 64]);
     }
 
     #[test]

@@ -53,8 +53,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use tokio::sync::watch;
 use tree_files::TreeFiles;
 
-/// The number of journal bytes that are read at a time.
-const PAGE_BYTES: usize = 1 << 20;
+/// The number of journal bytes that are read at a time. Decoded, they take several times as much.
+const PAGE_BYTES: usize = 256 << 10;
 /// The timeout for the tree to catch up with the size of a head.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(800);
 /// The number of consecutive failed attempts above which the tree counts as stuck.

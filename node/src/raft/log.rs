@@ -75,7 +75,8 @@ impl Default for LogSettings {
 }
 
 impl LogSettings {
-    fn to_raft_log(self, dir: &Path) -> raft_log::Config {
+    /// `open_bytes` is the size of the last file, which may have been begun with a larger `chunk_bytes`.
+    fn to_raft_log(self, dir: &Path, open_bytes: usize) -> raft_log::Config {
         let mut config = raft_log::Config::new(dir.display());
 
         // The cache must hold the whole open file, because raft-log 0.4.6 reads entries from closed files
@@ -83,9 +84,8 @@ impl LogSettings {
         // were truncated, their replacements have lower ids. It would look for them in the wrong files, and
         // the node could not start.
         //
-        // Two cases are not covered: an entry that is larger than `chunk_bytes`, and an open file that was
-        // begun with a larger `chunk_bytes`.
-        let max_file_bytes = self.chunk_bytes + self.chunk_bytes.min(codec::MAX_VALUE_BYTES);
+        // An entry that is larger than `chunk_bytes` is not covered.
+        let max_file_bytes = self.chunk_bytes.max(open_bytes) + self.chunk_bytes.min(codec::MAX_VALUE_BYTES);
         config.log_cache_capacity = Some(self.cache_bytes.max(max_file_bytes));
         config.log_cache_max_items = Some(MAX_RECORDS);
         config.wal.chunk_max_records = Some(MAX_RECORDS);
@@ -141,7 +141,9 @@ impl LogStore {
         // The folder itself must be durable before a vote is. raft-log only syncs the files inside.
         files::make_dir(dir)?;
         check_no_empty_files(dir)?;
-        let config = settings.to_raft_log(dir);
+        let open_file = salvage::log_files(dir)?.pop().map(|file| file.path.metadata()).transpose();
+        let open_bytes = open_file.map_err(failed)?.map_or(0, |file| file.len() as usize); // nodes have 64 bits
+        let config = settings.to_raft_log(dir, open_bytes);
         let mut log = raft_log::RaftLog::<StoredTypes>::open(Arc::new(config)).map_err(failed)?;
 
         match log.log_state().user_data.as_ref().map(|owner| owner.0) {

@@ -9,6 +9,9 @@ pub const OVERHEAD_BYTES: u64 = 256 << 20;
 /// From this `state.memory` on, the half that records leave free has room for all that.
 const AMPLE_BYTES: usize = 1 << 30;
 
+/// The smallest default size of a log file. The largest entry must fit into it.
+const MIN_LOG_MIB: u64 = (ledger::codec::MAX_VALUE_BYTES >> 20) as u64;
+
 /// The memory that this process may use, in bytes. None without `/proc`.
 pub fn allowed() -> Option<u64> {
     limit(Path::new("/"))
@@ -18,6 +21,12 @@ pub fn allowed() -> Option<u64> {
 /// processes.
 pub fn default_setting(allowed: u64) -> String {
     format!("{}MiB", (allowed / 2) >> 20)
+}
+
+/// The size of a log file and of the log's cache, if this `state.memory` has no room for the usual ones.
+pub fn small_log_setting(memory_bytes: u64) -> Option<String> {
+    (memory_bytes < AMPLE_BYTES as u64)
+        .then(|| format!("{}MiB", ((memory_bytes >> 20) / 16).max(MIN_LOG_MIB)))
 }
 
 /// Lets a node with little memory return freed pages to the system at once. The allocator would otherwise
