@@ -145,7 +145,7 @@ impl Config {
         });
     }
 
-    /// Lowers the default sizes of the log for a node with little memory, which holds the log's last file, too.
+    /// Lowers the default sizes of the log for a node with little memory, which must hold its last file.
     fn fit_log_into_memory(&mut self) {
         let Some(text) = self.optional_size("state.memory").and_then(memory::small_log_setting) else {
             return;

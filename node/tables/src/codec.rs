@@ -1,6 +1,6 @@
 //! Encodes stored values: a version byte, and then bincode with fixed-width integers. No other file uses
-//! bincode. One decoder of our own reads it and the extended encoding (`codec/read.rs`), because most of a cache
-//! miss is spent on the records before the wanted one.
+//! bincode. One decoder of our own reads it and the extended encoding (`codec/read.rs`), because a
+//! cache miss must also get past the records before the wanted one.
 //!
 //! A struct may get more fields after a release ([`later`]). Only values in which such a field is set take
 //! the extended encoding, [`EXTENDED_VERSION`]. All others keep their bytes, so programs without these fields

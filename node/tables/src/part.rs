@@ -1,6 +1,7 @@
 //! Parts: the units in which a node stores, transfers and repairs the state.
 
-use crate::{Storage, codec};
+use crate::codec;
+use crate::storage::{PartName, Storage};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
@@ -18,9 +19,6 @@ pub struct Part {
     content: Content,
     has_changed: bool,
 }
-
-/// The name of a chunk's part.
-pub type PartName = [u8; 5];
 
 #[derive(Clone)]
 enum Name {

@@ -1,7 +1,9 @@
 //! The interface through which tables read evicted records and stored keys from a node's last checkpoint.
 
-use super::part::PartName;
 use alloc::vec::Vec;
+
+/// The name of a chunk's part.
+pub type PartName = [u8; 5];
 
 /// The bytes of a stored key: the number of its set, the key itself, and zeros.
 pub type StoredKey = [u8; 20];
@@ -15,8 +17,8 @@ pub type KeyChange = (StoredKey, bool);
 /// During a query or a dry run, a call may unwind instead of waiting for the disk. So a collection must be
 /// consistent, and its undo log complete, whenever it reads a record.
 pub trait Storage: Send + Sync {
-    /// Passes the bytes of parts to `take` as they were last stored, each with the position of its name. A part
-    /// that is decoded at once is still in the processor's cache, and the next one can use its memory.
+    /// Passes the bytes of parts to `take` as they were last stored, each with the position of its name. A
+    /// part that is decoded at once is still in the processor's cache, and the next one can use its memory.
     fn read_parts(&self, names: &[PartName], take: &mut dyn FnMut(usize, Vec<u8>));
     /// Like `read_parts`, but several threads may call `visit`.
     fn visit_parts(&self, names: &[PartName], visit: &(dyn Fn(usize, &[u8]) + Sync)) {

@@ -10,6 +10,7 @@ mod key_check;
 mod prefetch;
 #[cfg(test)]
 mod tests;
+mod unstored_keys;
 
 pub use prefetch::Prefetch;
 
@@ -27,9 +28,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::hash::Hash;
 use core::ops;
-use hashbrown::HashSet;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use unstored_keys::UnstoredKeys;
 
 /// The key of a record.
 pub trait Key: Copy + Ord + Hash + Serialize + Send + Sync {
@@ -84,8 +85,8 @@ pub struct Table<K, R> {
     rows: Chunks<Row<K, R>>,
     /// The number of records whose keys are stored.
     stored_keys: usize,
-    /// Keys that none of those records has, as a prefetch has found. Rules look a new key up many times.
-    unstored_keys: HashSet<K>,
+    /// Some keys that none of those records has.
+    unstored_keys: UnstoredKeys<K>,
     /// The row ids whose keys are in the current image, and have not been taken yet.
     key_image: ops::Range<usize>,
     /// A lookup cache for ascending keys: the keys that the next transactions need, with their probable row
@@ -114,7 +115,7 @@ impl<K, R> Default for Table<K, R> {
             first_fenced_chunk: 0,
             rows,
             stored_keys: 0,
-            unstored_keys: HashSet::new(),
+            unstored_keys: UnstoredKeys::default(),
             key_image: 0..0,
             hints: Vec::new(),
             undo_log: None,
@@ -446,7 +447,8 @@ impl<K: Key + DeserializeOwned, R: Clone + DeserializeOwned> Collection for Tabl
     fn resident_bytes(&self) -> usize {
         self.rows.resident_bytes(K::HEAP_BYTES)
             + self.index.bytes()
-            + (self.fence_keys.capacity() + self.unstored_keys.capacity()) * size_of::<K>()
+            + self.fence_keys.capacity() * size_of::<K>()
+            + self.unstored_keys.bytes()
     }
 
     fn begin_key_image(&mut self) {

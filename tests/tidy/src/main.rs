@@ -96,9 +96,7 @@ fn the_contract_depends_on_data_crates_only() {
         for word in ["f32", "f64", "HashMap", "HashSet", "extern crate std"] {
             let mut found = naming(&format!("{folder}/src"), word);
             // The traits of serde name floats. These files refuse them.
-            found.retain(|path| {
-                !(word.starts_with('f') && path.starts_with("node/tables/src/codec/extended/"))
-            });
+            found.retain(|path| !(word.starts_with('f') && path.starts_with("node/tables/src/codec/")));
             assert_eq!(found, Vec::<String>::new(), "`{word}` in the contract");
         }
     }

@@ -7,7 +7,9 @@ use super::{
 };
 use crate::Steps;
 use crate::files::container::{BlockReader, Layout};
-use crate::store::parts::{self, PartLocation, Parts, Row, RowChange, TRAILER_NAME, decompress_part};
+use crate::store::parts::{
+    self, PartLocation, Parts, Row, RowChange, TRAILER_NAME, checksum, decompress_part,
+};
 use host::fault::Fault;
 use ledger::codec;
 use ledger::digest::Digest;
@@ -41,12 +43,10 @@ impl Store {
                     manifest = stored.map(<[u8]>::to_vec);
                     continue;
                 }
-                let location = stored.map(|stored| PartLocation {
-                    file: number,
-                    offset: block.offset_of(stored),
-                    length: stored.len() as u32, // a block is much smaller than 4 GiB
-                    // If it cannot be decompressed, the digests do not add up.
-                    digest: Digest::of(name, &decompress_part(stored.to_vec()).unwrap_or_default()),
+                let location = stored.map(|value| {
+                    let (stored, digest) = split_part(name, value);
+                    let length = stored.len() as u32; // a block is much smaller than 4 GiB
+                    PartLocation { file: number, offset: block.offset_of(stored), length, digest }
                 });
                 rows.push((name.to_vec(), location.map(|location| codec::encode(&location))));
             }
@@ -95,4 +95,18 @@ impl Store {
         })?;
         if removals.is_empty() { Ok(()) } else { self.index.write_batch(removals) }
     }
+}
+
+/// The stored part in the value of a record, and its digest. If sled has lost the migration, later files have
+/// a checksum after each part.
+fn split_part<'a>(name: &[u8], value: &'a [u8]) -> (&'a [u8], Digest) {
+    // If it cannot be decompressed, the digests do not add up.
+    let digest_of = |stored: &[u8]| Digest::of(name, &decompress_part(stored.to_vec()).unwrap_or_default());
+    if let Some((stored, found)) = value.split_last_chunk()
+        && let digest = digest_of(stored)
+        && *found == checksum(stored, digest)
+    {
+        return (stored, digest);
+    }
+    (value, digest_of(value))
 }

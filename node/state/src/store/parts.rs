@@ -24,7 +24,7 @@ pub(crate) use file_set::MAX_SMALL_FILES;
 pub(crate) use file_set::file_name;
 pub(crate) use page::{Page, PartLocation, Row};
 pub(crate) use repair::DamagedPart;
-pub(crate) use writer::{PartWriter, RowChange, Trailers, compress_part, decompress_part};
+pub(crate) use writer::{PartWriter, RowChange, Trailers, checksum, compress_part, decompress_part};
 
 use crate::files::sync_tree;
 use crate::repair::Repairs;
@@ -38,7 +38,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use writer::{CHECKSUM_BYTES, checksum};
+use writer::CHECKSUM_BYTES;
 
 /// The first bytes of a file of parts, and of a file of pages.
 pub(crate) const PARTS_MAGIC: &[u8; 8] = b"GJPART01";

@@ -10,9 +10,6 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::RefCell;
 
-/// The number of absent keys that a table remembers: those of a few large entries.
-const MAX_UNSTORED_KEYS: usize = 14_000;
-
 /// Runs some work under the lock of an `S`. It may interrupt the work and run it again, or not run it at all.
 type Lock<'a, S> = &'a dyn Fn(&mut dyn FnMut(&mut S));
 
@@ -135,13 +132,11 @@ impl<K: Key, R: Send + Sync> Table<K, R> {
         // Meanwhile, a checkpoint may have stored a key that was absent, or a snapshot may have replaced all.
         let is_current = lookup.stored_keys == self.stored_keys
             && self.rows.storage().is_some_and(|(storage, _)| Arc::ptr_eq(storage, &lookup.storage));
-        if self.unstored_keys.len() + lookup.positions.len() > MAX_UNSTORED_KEYS {
-            self.unstored_keys.clear();
-        }
+        self.unstored_keys.make_room(lookup.positions.len());
         for (key, number) in results {
             match number {
                 Some(number) => self.index_if_resident(key, number),
-                None if is_current => _ = self.unstored_keys.insert(key),
+                None if is_current => self.unstored_keys.insert(key),
                 None => {}
             }
         }

@@ -5,9 +5,8 @@ use crate::PartName;
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use core::cell::RefCell;
-use std::sync::Mutex;
-
-extern crate std;
+use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use once_cell::race::OnceBox;
 
 impl Key for u64 {}
 
@@ -90,17 +89,28 @@ fn a_record_that_has_left_memory_but_not_the_index_is_not_added_again() {
     assert_eq!(table.len(), CHUNK_LEN);
 }
 
-/// A storage whose parts and keys a checkpoint replaces.
+struct Checkpoint {
+    parts: BTreeMap<Vec<u8>, Vec<u8>>,
+    keys: Vec<StoredKey>,
+}
+
+/// A storage that takes two checkpoints, each with a new chunk.
 #[derive(Default)]
 struct Disk {
-    parts: Mutex<BTreeMap<Vec<u8>, Vec<u8>>>,
-    keys: Mutex<Vec<StoredKey>>,
-    lookups: Mutex<usize>,
+    checkpoints: [OnceBox<Checkpoint>; 2],
+    lookups: AtomicUsize,
+}
+
+impl Disk {
+    fn written(&self) -> impl Iterator<Item = &Checkpoint> {
+        self.checkpoints.iter().filter_map(OnceBox::get)
+    }
 }
 
 impl Storage for Disk {
     fn read_parts(&self, names: &[PartName], take: &mut dyn FnMut(usize, Vec<u8>)) {
-        self.parts.lock().unwrap().read_parts(names, take);
+        let parts: BTreeMap<_, _> = self.written().flat_map(|written| written.parts.clone()).collect();
+        parts.read_parts(names, take);
     }
 
     fn find_part(&self, _name: &[u8]) -> Option<Vec<u8>> {
@@ -116,8 +126,8 @@ impl Storage for Disk {
     }
 
     fn keys_with_same_hash(&self, keys: &[StoredKey]) -> Vec<Vec<StoredKey>> {
-        *self.lookups.lock().unwrap() += keys.len();
-        let stored = self.keys.lock().unwrap();
+        self.lookups.fetch_add(keys.len(), Relaxed);
+        let stored = self.written().flat_map(|written| written.keys.clone()).collect::<Vec<_>>();
         let same = |key: &StoredKey| {
             stored
                 .iter()
@@ -139,9 +149,9 @@ fn add_to_disk(table: &mut Table<u64, u64>, disk: &Disk, first: u64) {
     table.begin_key_image();
     table.take_image(9, usize::MAX, &mut parts);
     table.take_key_changes(9, usize::MAX, &mut keys);
-    let parts: Vec<_> = parts.iter().map(|part| (part.name().to_vec(), part.bytes().unwrap())).collect();
-    disk.parts.lock().unwrap().extend(parts);
-    disk.keys.lock().unwrap().extend(keys.into_iter().map(|(key, _)| key));
+    let parts = parts.iter().map(|part| (part.name().to_vec(), part.bytes().unwrap())).collect();
+    let checkpoint = Checkpoint { parts, keys: keys.into_iter().map(|(key, _)| key).collect() };
+    disk.checkpoints[disk.written().count()].get_or_init(|| checkpoint.into());
     table.mark_image_stored();
     (0..3 * crate::EVICTION_STEPS).for_each(|_| table.evict());
     assert!(table.index.is_empty());
@@ -162,7 +172,7 @@ fn storage_is_asked_once_for_a_new_key_and_again_after_it_has_got_it() {
         Prefetch::exclusive(&mut table, |prefetch| prefetch.by_keys(|table| table, [500]));
         assert_eq!(table.get(500), None);
     }
-    assert_eq!(*disk.lookups.lock().unwrap(), 1);
+    assert_eq!(disk.lookups.load(Relaxed), 1);
     add_to_disk(&mut table, &disk, 500);
     assert_eq!(table.get(500), Some(&600));
 }
@@ -176,7 +186,7 @@ fn a_key_that_is_stored_during_its_prefetch_is_found() {
         let shared = RefCell::new((table, false));
         let lock = |work: &mut dyn FnMut(&mut Table<u64, u64>)| {
             let (table, is_overtaken) = &mut *shared.borrow_mut();
-            if *disk.lookups.lock().unwrap() > 0 && !core::mem::replace(is_overtaken, true) {
+            if disk.lookups.load(Relaxed) > 0 && !core::mem::replace(is_overtaken, true) {
                 overtake(table, &disk);
             }
             work(table);

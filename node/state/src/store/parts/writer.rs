@@ -64,7 +64,7 @@ pub(crate) fn compress_part(bytes: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// The checksum that follows a stored part. Its seed ties it to the part's name and version.
-pub(super) fn checksum(stored: &[u8], digest: Digest) -> [u8; CHECKSUM_BYTES] {
+pub(crate) fn checksum(stored: &[u8], digest: Digest) -> [u8; CHECKSUM_BYTES] {
     xxh3_64_with_seed(stored, xxh3_64(&digest.bytes())).to_le_bytes()
 }
 
